@@ -1,8 +1,10 @@
 /**
- * Placement of steps with `runOn: "auto"`, by the time that their attempts have kept the leader's event loop busy.
+ * Places steps with `runOn: "auto"`. A step that mostly waits for I/O stays on the leader, where it costs no message. A step that
+ * *computes* goes to other workers, because it would block the leader's event loop. To tell them apart, each attempt on the leader is
+ * *charged* the time for which it has kept the loop busy.
  *
- * An attempt is charged the call of its function. Code after an `await` cannot be attributed without async hooks, which slow down every
- * promise. So the attempts in flight share the rest of the loop's busy time, less an allowance for the engine's own work.
+ * The synchronous call of its function is measured directly. Code after an `await` cannot be attributed without async hooks, which slow
+ * down every promise. So the attempts in flight share the rest of the loop's busy time, less an *allowance* for the engine's own work.
  *
  * Caveat: the application's own work on the loop counts too. That moves steps off a busy leader.
  */
@@ -17,18 +19,20 @@ const CREDIT_MS = 50;
 const COMPUTES_MS = 0.5;
 /** The part of its time that the leader offers to steps that compute. It keeps their averages current. */
 const LEADER_RATIO = 0.25;
-/** An average spans this many attempts plus those in flight, so that one pause of the process does not send hundreds away. */
+/**
+ * An average spans this many attempts plus those in flight. One pause of the process is charged to all attempts in flight, and would
+ * otherwise make their step look as if it computed.
+ */
 const AVERAGED = 4;
-/** Maximum number of averages. Beyond it, all are forgotten. */
+/** Maximum number of averages, because step names may be generated. Beyond it, all are forgotten. */
 const STEPS_MAX = 10_000;
 
-/** One step, as the subject of measurements. */
 interface MeasuredStep {
   /** Identifies the steps that share an average. */
   readonly name: string;
 }
 
-/** The charges of an attempt in flight, in ms. */
+/** The measurement of an attempt in flight: the value of `#sharedMs` at its start, and the duration of its synchronous call. */
 interface Charge {
   readonly sharedBeforeMs: number;
   callMs: number;
@@ -40,17 +44,17 @@ export class BusyTimes {
   readonly #proposals: { readonly committedCount: number };
   readonly #averagesMs = new Map<string, number>();
   readonly #inFlight = new Map<MeasuredStep, Charge>();
-  /** The attempt whose function is being called. */
+  /** The attempt whose function is being called, and which is therefore charged all busy time; null between calls. */
   #calling: Charge | null = null;
-  /** The share of an attempt that has always been in flight. Only differences are meaningful. */
+  /** Running total of the shared time per attempt. An attempt is charged the growth of this total between its start and its end. */
   #sharedMs = 0;
-  /** Unused allowance. */
+  /** Unused allowance. Busy time is taken from it first, and only the excess is charged to attempts. */
   #creditMs = 0;
-  /** Readings at the latest charge. */
+  /** Readings at the latest `#charge`, from which the next call computes its differences. */
   #busyMs = 0;
   #chargedAt = 0;
   #committedCount = 0;
-  /** Monotonic time before which the leader takes no further step that computes. */
+  /** Monotonic time before which the leader takes no further step that computes. This enforces `LEADER_RATIO`. */
   #bookedUntil = -Infinity;
 
   constructor(scheduler: Scheduler, proposals: { readonly committedCount: number }) {
@@ -58,7 +62,10 @@ export class BusyTimes {
     this.#proposals = proposals;
   }
 
-  /** Returns the preferred placement of a step's next attempt. A new name gets a turn on the leader too, or a full leader would never measure it. */
+  /**
+   * Returns where a step's next attempt should run. A step without an average is sometimes given to the leader whatever its load, because a
+   * loaded leader would otherwise never measure it.
+   */
   prefer({ name }: MeasuredStep): "any" | "leader" | "others" {
     const averageMs = this.#averagesMs.get(name);
     if (averageMs !== undefined && averageMs <= COMPUTES_MS) return "leader";

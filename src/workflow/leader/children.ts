@@ -1,9 +1,12 @@
 /**
- * The leader's side of adopting and cancelling children. Adoption proposes a ChildAdopt for each placeholder of a fork, using what the
- * replayed function knows about the child.
+ * The leader's side of adopting and cancelling children.
  *
- * Invariant: no operation of a fork is dispatched while a child that its function has reached has a placeholder. So a signal reaches the restarted child, not the one that is
- * still cleaning up, and the fork's end closes all its children.
+ * A history does not say which run a child is; only the workflow function knows. So a fork starts with a *placeholder* in the state for
+ * each unfinished child of its source. After replaying the function, the leader proposes a ChildAdopt with the missing facts, and apply
+ * takes the child over, restarts it, or resumes it by forking it too (machine/adoption.ts).
+ *
+ * Invariant: a fork's operations are dispatched only once every child that its function has reached is adopted. So a signal reaches the
+ * restarted child and not its predecessor that is still cleaning up, and the fork's end closes all its children.
  */
 import { hasUnadopted, isResumeCancelled, isUnadopted } from "../../machine/adoption.ts";
 import { cancelledWith } from "../../machine/children.ts";
@@ -24,23 +27,23 @@ interface AdoptionOwner extends RunEndsOwner {
   readonly sends: SendOwner;
 }
 
-/** True for the operation of a child that has a placeholder. */
+/** True if the operation waits for a child of which the state has only a placeholder. */
 export function needsAdoption(run: ActiveRun, { key, work }: Operation): boolean {
   const placeholder = work.type === "child" ? run.pending(key) : undefined;
   return placeholder !== undefined && isUnadopted(placeholder);
 }
 
-/** Adopts children for the forks of one group. */
+/** Proposes the commands that resolve the placeholders of forks, and repeats those that have to wait for a child's end. */
 export class ChildAdoptions {
   readonly #owner: AdoptionOwner;
   readonly #options: Pick<DispatcherOptions, "runs" | "childFork">;
   readonly #resolved: (slot: RunSlot) => void;
-  /** Keys of the adoptions that have been started in this term. */
+  /** Operation keys of the adoptions started in this term. `maybeAdopt` is called repeatedly, and must start each only once. */
   #started = new WeakMap<RunSlot, Set<string>>();
-  /** Adoptions to propose again when the active run of a workflow id has ended. */
+  /** Adoptions that apply has put off until the child's active run ends, by the child's workflow id. */
   readonly #waiting = new Map<string, (() => void)[]>();
 
-  /** `resolved` is called when a placeholder of a fork is gone. */
+  /** `resolved` is called when a placeholder of a fork is gone, so that the dispatcher can try the fork again. */
   constructor(
     owner: AdoptionOwner,
     options: Pick<DispatcherOptions, "runs" | "childFork">,
@@ -66,7 +69,7 @@ export class ChildAdoptions {
     return reached.length > 0;
   }
 
-  /** Called when the active run of a workflow id has ended. */
+  /** Proposes again the adoptions that waited for the end of this workflow id's active run. */
   runEnded(workflowId: string): void {
     const waiting = this.#waiting.get(workflowId);
     if (waiting === undefined) return;
@@ -74,7 +77,7 @@ export class ChildAdoptions {
     for (const proposeAgain of waiting) proposeAgain();
   }
 
-  /** Called when the term ends. */
+  /** Forgets all adoptions when the term ends. The next leader finds the remaining placeholders in the state. */
   end(): void {
     this.#started = new WeakMap();
     this.#waiting.clear();
@@ -83,7 +86,8 @@ export class ChildAdoptions {
   async #adopt(slot: RunSlot, { operations, call }: RunExecutor, key: string): Promise<void> {
     const operation = operations.get(key);
     if (operation?.work.type !== "child" || operation.work.copied === null) {
-      // A cancelled scope has given up the child: only the placeholder is removed.
+      // The function does not wait for this child any more, as after its scope was cancelled. So the placeholder is only removed, which
+      // TimerCancelled does for any operation's row.
       this.#propose(slot, { type: "TimerCancelled", ...refOf(slot), key });
       return;
     }
@@ -100,7 +104,7 @@ export class ChildAdoptions {
     else this.#propose(slot, command);
   }
 
-  /** Proposes an adoption with a fork of the child as it is now. If that is refused, the parent gets the child's end. */
+  /** Proposes an adoption that resumes the child by forking it. If the child cannot be forked, the parent receives the child's end. */
   async #resume(slot: RunSlot, command: ChildAdopt, afterFailure?: AfterFailure): Promise<void> {
     const { term, logger } = this.#owner;
     const { workflowId } = command.child;
@@ -114,7 +118,10 @@ export class ChildAdoptions {
     if (this.#owner.term === term) this.#propose(slot, { ...command, ...resumed });
   }
 
-  /** Returns null if the start cannot be built, for instance because no node has the child's workflow. */
+  /**
+   * Builds the start that apply uses if the child has to be restarted. Returns null if that fails, for instance because no node has the
+   * child's workflow.
+   */
   async #restartOf(
     { run, trace }: RunSlot,
     key: string,
@@ -123,7 +130,7 @@ export class ChildAdoptions {
     try {
       const { sends: owner, knownLevel } = this.#owner;
       const call = await copied.prepare({ run, key, owner, knownLevel });
-      // The start gets no span, because apply decides whether it is needed.
+      // The start only inherits the trace context. It gets no tracing span of its own, because apply may never use it.
       return call.type === "RunStart" ? { ...call, trace } : null;
     } catch (error) {
       const { workflowId, runNumber } = run;
@@ -152,21 +159,22 @@ export class ChildAdoptions {
         this.#propose(slot, command);
       else void this.#resume(slot, command);
     };
-    // A later command of the same batch may have ended it.
+    // A later command of the same batch may have ended the child already, and then no `runEnded` would follow.
     if (this.#options.runs.activeRun(workflowId) === undefined) proposeAgain();
     else this.#waiting.set(workflowId, [...(this.#waiting.get(workflowId) ?? []), proposeAgain]);
   }
 }
 
-// Requests cancellation of children that were started in a cancelled scope. Each new leader repeats this for every child without a cancel
-// request. The request id is derived from the operation, so a duplicate has no effect.
+// ---- cancelling children
 
-/** The active runs of a group. */
 interface Runs {
   activeRun(workflowId: string): ActiveRun | undefined;
 }
 
-/** Returns the Cancel commands for the children of a run's cancelled scopes. */
+/**
+ * Returns the Cancel commands for the children of a run's cancelled scopes. Each new leader repeats this for every child without a cancel
+ * request. The request id is derived from the operation, so a duplicate has no effect.
+ */
 export function* childCancels(
   { run, runId }: RunSlot,
   { operations }: RunExecutor,
@@ -185,7 +193,7 @@ export function* childCancels(
   }
 }
 
-/** Returns true if every such child has ended or has a cancel request in the state. */
+/** Returns true if every child of a cancelled scope has ended or has a cancel request, so that `childCancels` has nothing left to do. */
 export function areChildCancelsRequested(
   { run }: RunSlot,
   { operations }: RunExecutor,
@@ -204,7 +212,7 @@ function* openCancelled(
   for (const key of keys) {
     const child = run.pending(key)?.child;
     if (child === undefined) continue;
-    // While the child's row exists, the active run is the child or its continuation.
+    // The run number needs no check: while the parent has this row, the id's active run is the child or its continuation.
     if (runs.activeRun(child.workflowId)?.cancelRequested === false) yield [key, child];
   }
 }

@@ -1,8 +1,10 @@
 /**
- * Records a graph's dead letters in the state, so that every node knows that the run needs attention without having it in memory.
+ * Records a graph's dead letters in the state. Only the graph's function knows them, and its run may be suspended, yet every node must be
+ * able to tell that the run needs attention.
  *
- * The note is the heartbeat of an operation with a reserved key. That is no event, so it can be added to a run of any replay rules; every
- * version applies it alike; and it is removed when the run ends.
+ * The *note* has their number and the first of them. It is stored as the heartbeat of the reserved operation `$deadLetters`. A heartbeat is
+ * no event, so it can be added to a run of any replay rules; every release applies it alike; and it is removed when the run ends. A graph
+ * with rules older than `notesDeadLetters` may have been suspended without a note, so a new leader loads such runs.
  */
 import { DEAD_LETTERS_KEY } from "../../model/commands/command.ts";
 import { encodePayload } from "../../model/values/payload-codec.ts";
@@ -11,10 +13,10 @@ import type { RunEndsOwner } from "./run-ends.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { refOf } from "./task.ts";
 
-/** Runs with a note in flight. The next one waits, because a congested log may reorder two proposals. */
+/** Runs with a note in flight. A run's next note waits, because a congested log may reorder two proposals. */
 const inFlight = new WeakSet<RunSlot>();
 
-/** Proposes the note if it may have changed. */
+/** Proposes the note, or its removal, if the graph has announced a change by setting `readDeadLetters`. */
 export function noteDeadLetters(slot: RunSlot, executor: RunExecutor, owner: RunEndsOwner): void {
   const { graph } = executor.call;
   const read = graph?.readDeadLetters;

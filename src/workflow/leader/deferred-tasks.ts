@@ -1,15 +1,16 @@
 /**
- * The queue of the steps that wait while the gate is closed for the whole node.
+ * The queue of the steps that wait while the *gate* (step-gate.ts) is closed for the whole node: during a drain, while the log is
+ * congested, or while the leader has no lease.
  *
  * Invariant: deferred steps start in arrival order, and a new step queues after them. Each starts in a turn of its own run, so the queue
- * advances in rounds: all deferred steps request their turns, and the next round starts after the last of those turns. Turns run in the order
- * requested. A step whose start must be committed first leaves the queue when that is proposed.
+ * advances in *rounds*: all deferred steps request their turns, and the next round starts after the last of those turns. Turns run in the
+ * order requested. A step whose start must be committed first leaves the queue when that is proposed.
  */
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { DispatcherOptions } from "./dispatcher.ts";
 import type { Task } from "./task.ts";
 
-/** Interval between checks of the leader lease, in ms. */
+/** Interval at which a missing lease is checked again, in ms. It is polled because nothing calls `wake` when it returns. */
 const LEASE_RECHECK_MS = 5;
 
 /** The part of a task that is used while it is deferred. */
@@ -17,22 +18,21 @@ export type DeferredTask = Pick<Task, "slot" | "start">;
 
 /** Tasks that have requested their turns. */
 interface Round {
-  /** Turns still to come. */
   turnsLeft: number;
-  /** Tasks that still could not start in their turn. */
+  /** Tasks that still could not start in their turn. They return to the front of the queue when the round ends. */
   readonly kept: DeferredTask[];
 }
 
-/** The tasks of one group that wait to start. */
+/** Queues tasks while the gate is closed, and starts them in arrival order once it opens. */
 export class DeferredTasks {
   readonly #nodeWait: () => string | null;
   readonly #scheduler: Scheduler;
   readonly #inTurn: DispatcherOptions["inTurn"];
   /** Tasks outside the current round; they come after it. */
   #deferred: DeferredTask[] = [];
-  /** Null while no turn is requested. */
+  /** The round in progress, or null. During a round, new tasks queue even if the gate is open, so that they overtake none. */
   #round: Round | null = null;
-  /** The task of the round whose turn is running. */
+  /** The task whose turn is running. `mayStart` uses it to tell the head of the queue from a new arrival. */
   #current: DeferredTask | null = null;
   #timer: TimerHandle | null = null;
 
@@ -46,12 +46,12 @@ export class DeferredTasks {
     this.#nodeWait = nodeWait;
   }
 
-  /** Returns true if the gate is open for the task and no other is ahead of it. Otherwise holds the task and calls its `start` later. */
+  /** Returns true if the gate is open and no other task is ahead. Otherwise queues the task and calls its `start` later. */
   mayStart(task: DeferredTask, isOpen: boolean): boolean {
     const round = this.#round;
     if (round !== null && task === this.#current) {
       this.#current = null;
-      // Capacity that appeared since the previous turn belongs to the first task that still waits.
+      // If an earlier task of this round found the gate closed, this task waits too, even if it has opened since. That keeps the order.
       if (isOpen && round.kept.length === 0) return true;
       round.kept.push(task);
       return false;
@@ -71,9 +71,9 @@ export class DeferredTasks {
     this.#timer = null;
   }
 
-  /** Called when the gate may have opened. */
+  /** Schedules a round, because the gate may have opened. */
   readonly wake = (): void => {
-    // Steps are not run inside the log's delivery.
+    // The caller may be in the middle of handling the log's results, where no step function may run.
     if (this.#deferred.length > 0) this.#scheduler.setImmediate(this.#startRound);
   };
 
@@ -96,10 +96,10 @@ export class DeferredTasks {
   };
 
   #turn(task: DeferredTask, round: Round): void {
-    // The round belongs to an earlier term.
+    // The term has ended since this turn was requested, and `clear` has dropped the round.
     if (round !== this.#round) return;
     this.#current = task;
-    // A task that was abandoned or has timed out does not call `mayStart`.
+    // `start` usually calls `mayStart`, which resets `#current`. An abandoned or timed-out task does not, so it is reset below too.
     task.start();
     if (round !== this.#round) return;
     this.#current = null;
@@ -113,7 +113,7 @@ export class DeferredTasks {
 
   #arm(): void {
     if (this.#timer !== null || this.#deferred.length === 0) return;
-    // The end of these two calls `wake`.
+    // Congestion and drains call `wake` when they end, so only the lease needs polling.
     const wait = this.#nodeWait();
     if (wait === "log" || wait === "draining") return;
     this.#timer = this.#scheduler.setTimeout(() => {

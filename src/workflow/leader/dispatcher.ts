@@ -2,11 +2,15 @@
  * The leader's side of one group: runs pending steps, proposes their results, sets and fires timers. Every node has a dispatcher; it works
  * only between `startTerm` and `end`.
  *
- * Invariants: one task per pending operation and term. An operation enters its run's queue once, when it is created or the run goes live,
- * and leaves it when the gate (step-gate.ts) lets it pass.
+ * Invariants: one task per pending operation and term. An operation is offered to the *gate* (step-gate.ts) when it is created or its run
+ * goes live, and gets its task when the gate lets it pass. Until then it waits in its run's queue (`RunTerm.queue`).
  *
- * While a restored cluster is held, steps and calls to other runs get no task, no timer fires, and no function ends its run. Values and the
- * results of updates are still proposed: a program may await `runtime.schedule()` before it serves the request that ends the hold.
+ * A *decision* is the leader's answer to a marker, or the result of an update's validator. It is committed before the run's other
+ * operations are dispatched, because the next leader might decide otherwise.
+ *
+ * While the cluster is held (model/commands/hold.ts), steps and calls to other runs get no task, no timer fires, and no function ends its
+ * run. Assignments and the results of updates are still proposed: a program may await `runtime.schedule()` before it serves the request
+ * that ends the hold.
  */
 
 import { CancelledError, NotLeaderError, RunClosedError } from "../../errors/index.ts";
@@ -63,7 +67,7 @@ import { type WorkerSettings, Workers } from "./workers.ts";
 const DROPS_TIMER =
   "the replayed function drops a timer of the run; its code has changed, or has caught a new error";
 
-/** The leader's side of one group. */
+/** Creates and abandons tasks as workflow functions advance and the state changes, and gives the tasks access to the log. */
 export class Dispatcher implements TaskOwner, RunEndsOwner {
   readonly group: number;
   readonly scheduler: Scheduler;
@@ -97,7 +101,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   readonly calledKeys: CalledKeys = new CalledKeys();
   /** The term in which this node leads and dispatches; null if it does not lead. */
   term: number | null = null;
-  /** Numbers of attempts started and of timers removed, which show progress. */
+  /** Numbers of attempts started and of timers removed. `ProgressWatch` suspects a stall when they stop growing. */
   startedCount = 0;
   removedTimerCount = 0;
 
@@ -145,15 +149,18 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     this.calls = options;
   }
 
-  /** True while step functions are running here or their results are not committed yet. */
+  /** True while an attempt is in flight on any worker, or its result is not committed yet. */
   get hasRunningSteps(): boolean {
     return this.#attempts.size > 0;
   }
 
-  /** Handles a worker's reports. Without reports it signs off; returns true if it must ask again. */
+  /**
+   * Handles a worker's reports on its attempts. With an empty list, a draining worker *signs off*: it asks whether it may stop. Returns
+   * true if it must stay and ask again.
+   */
   reported(reports: StepReports): boolean {
     if (this.workers.reported(reports)) return true;
-    // The results of the steps in flight can only be committed while a majority is up.
+    // Even an idle worker must stay if the majority depends on it. Otherwise the results of the steps in flight could not be committed.
     const isSignOff = reports.reports.length === 0;
     return isSignOff && this.#drains.isBusy && this.workers.isNeededForMajority(reports.replicaId);
   }
@@ -162,16 +169,22 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     return this.gate.isDraining;
   }
 
-  /** True if a pending step only waits for a worker or for queue capacity. A node that dispatches no steps cannot know, and guesses. */
+  /**
+   * True if a pending step only waits for a worker or a step queue, so that its run may be evicted to the backlog. A follower or a held
+   * leader has no task to ask, and assumes so if the step has no recorded start and a limit applies to it.
+   */
   isOnlyQueued({ run, tasks }: RunSlot, { key, work, waitsForGraph }: Operation): boolean {
     if (this.term !== null && !this.gate.isClusterHeld)
       return tasks.get(key)?.isOnlyQueued === true;
     if (work.type !== "step" || (run.pending(key)?.progress?.startedAttempt ?? 0) > 0) return false;
-    // The settings of a held step are not known yet.
+    // A step that its graph defers has no final settings yet, so it is assumed to wait.
     return waitsForGraph !== null || this.workers.mayWait(run, work.settings);
   }
 
-  /** Called when this node leads and has applied all entries before its term. */
+  /**
+   * Starts dispatching. Called once this leader has applied the first entry of its term, because only then does its state have all that
+   * earlier leaders have committed.
+   */
   startTerm(term: number, isClusterHeld: boolean): void {
     invariant(this.term === null, () => `term ${term} starts before term ${this.term} has ended`);
     this.term = term;
@@ -206,10 +219,11 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
 
   // ---- executor events
 
-  /** Called when a turn of a run has drained. */
+  /** Acts on the operations that the function has created, stopped or given up during a turn. Called when the turn has drained. */
   turned(slot: RunSlot, executor: RunExecutor, work: TurnWork): void {
     if (this.term === null) return;
-    // A kept start has given a fork another child to adopt.
+    // A fork that is already live can reach another child of its source, if the child's start is an outcome kept from after the fork
+    // point. Nothing may be dispatched until that child is adopted (children.ts), so the run goes through `maybeDispatch` again.
     if (executor.call.fork !== null && work.created.some((one) => needsAdoption(slot.run, one)))
       slot.progress.becomeCatchingUp();
     if (slot.progress.state !== "live") {
@@ -248,15 +262,15 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
 
   // ---- state changes
 
-  /** Called when the operation is settled in the state; drops its task. */
+  /** Drops the task of an operation whose outcome has been applied. */
   settled(slot: RunSlot, key: string): void {
     slot.tasks.delete(key);
-    // It stays pending until the function consumes the event, and must not get another task.
+    // The operation stays pending until the function consumes the event. The flag keeps it from getting another task meanwhile.
     const operation = this.term === null ? undefined : slot.executor?.operations.get(key);
     if (operation !== undefined) operation.isCommitted = true;
   }
 
-  /** Called when the run has ended. */
+  /** Abandons the tasks and timers of a run whose end has been applied, and logs the end if it is a failure. */
   runEnded(ended: RunEndedEffect, slot: RunSlot | undefined): void {
     const { run, status } = ended;
     if (this.term !== null) this.failures.runEnded(ended);
@@ -265,14 +279,14 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     for (const operation of run.pendingOperations()) if (isTimed(operation)) this.timerRemoved();
   }
 
-  /** Called when a timer or retry delay has been applied. */
+  /** Schedules a timer or retry delay that apply has stored. */
   timerSet(run: ActiveRun, { key, deadline }: { key: string; deadline: number }): void {
     const operation = timedOperation(run, key);
-    // If a later command of the same batch has changed the deadline, it reports that itself.
+    // A later command of the same batch may have changed or removed the deadline. That command has its own effect, so this one is skipped.
     if (operation?.deadline === deadline) this.#timers.add({ run, operation });
   }
 
-  /** Called when a timer has been removed from the state. */
+  /** Counts a timer that has left the state. The heap of timers removes lazily, so it need not know which. */
   timerRemoved(): void {
     this.removedTimerCount += 1;
     this.#timers.removed();
@@ -297,12 +311,17 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     this.#drains.wait(all, onDrained);
   }
 
-  /** Resolves when the workers and latest heartbeats of the steps in flight are committed. */
+  /**
+   * Records the workers and latest heartbeats of the attempts that outlast a drain, so that the next leader can wait for them. Resolves at
+   * the commit.
+   */
   async saveSteps(): Promise<void> {
     await Promise.all(this.#attempts.tasks.flatMap((task) => task.save?.() ?? []));
   }
 
-  /** Aborts the attempts that the leader runs itself, and records that. */
+  /**
+   * Aborts the attempts that the leader runs itself, because the node is about to stop. They are recorded as failures that do not count.
+   */
   giveUpSteps(reason: Error): void {
     for (const task of this.#attempts.tasks) task.giveUp?.(reason);
   }
@@ -337,7 +356,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
 
   propose(command: Command, task: Task, owner: ProposalOwner): void {
     if (task.term !== this.term || this.#own.propose(task.slot, command, owner)) return;
-    // The command was not proposed, so its owner is never called.
+    // The command was not proposed, so no outcome will arrive to settle the attempt, and a drain would keep waiting for it.
     this.attemptSettled(task);
   }
 
@@ -365,7 +384,8 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
 
   attemptStarted(task: Task, isContinued: boolean): void {
     this.startedCount += 1;
-    // The worker of a step with a key is recorded first, and its leader may have died before the function was called.
+    // A message counts as handled once a step that it led to has started. An inherited attempt with a `queueKey` does not prove that: its
+    // worker is recorded before the function is called, and the earlier leader may have died in between.
     if (!isContinued || !task.placement?.queueKey)
       task.slot.executor?.operations.messages?.started(task.operation);
     this.calledKeys.add(task.operation.key);
@@ -380,7 +400,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
 
   // ---- private
 
-  /** Proposes the run's end or its verdicts if it has any. Then offers the queued operations and the new ones to the gate. */
+  /** Proposes the run's end or its pending decisions, if any. Then offers the queued operations and the new ones to the gate. */
   #dispatch(slot: RunSlot, executor: RunExecutor, created: Iterable<Operation>): void {
     const { call, events, operations } = executor;
     const { term } = slot;
@@ -402,7 +422,10 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     for (const operation of created) this.#task(slot, operation, executor);
   }
 
-  /** Starts the task of a pending operation, once per term, or queues the operation. A verdict has no `executor`, and needs no gate. */
+  /**
+   * Starts the task of a pending operation, once per term, or queues the operation. `executor` is null for a decision, which bypasses the
+   * gate because the gate is waiting for that very decision.
+   */
   #task(slot: RunSlot, operation: Operation, executor: RunExecutor | null): void {
     const { key, work } = operation;
     if (operation.isSettled || operation.isCommitted) return;
@@ -412,21 +435,22 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     const wait = executor && this.gate.runWait(slot, executor, operation);
     if (wait === null || (wait === "graph" && known !== undefined)) {
       if (known !== undefined) return known.adopt(operation);
-      // A timer that is in the state is already set.
+      // A timer that is in the state needs no task, because `#timers` fires it.
       if (work.type === "timer" && timedOperation(slot.run, key) !== undefined) return;
       const task = createTask(slot, operation, this.term, this);
       slot.tasks.set(key, task);
       if (work.type === "send") executor?.operations.messages?.started(operation);
       task.start();
     }
-    // The graph, or the release of the cluster, offers it again.
+    // An operation that waits for its graph or for the cluster's release is not queued, because those offer it again themselves.
     else if (executor !== null && wait !== "graph" && wait !== "clusterHeld")
       (slot.term.queue ??= []).push(operation);
   }
 
   /**
-   * A run with events after its pause cannot catch up. Its steps get their tasks anyway, which mark them as not started: once the run is
-   * suspended, only the log could tell. A step that is running on a worker gets its task too, so that its queues count it.
+   * Creates tasks for some steps of a paused run, which cannot go live because it defers its events:
+   * - A step that has certainly not started. Its task notes that in the log, because this node forgets it when the run is suspended.
+   * - A step that is running on a worker, so that its step queues count it.
    */
   #markPausedSteps(slot: RunSlot, executor: RunExecutor): void {
     if (slot.progress.state !== "catchingUp" || executor.patches?.hasUnrecorded) return;
@@ -442,7 +466,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     }
   }
 
-  /** Releases an operation that was settled by something other than its own event. */
+  /** Abandons the task and removes the rows of an operation that the function has given up without an outcome, as in a cancelled scope. */
   #release(slot: RunSlot, operation: Operation): void {
     const { key, scope, work } = operation;
     const task = slot.tasks.get(key);
@@ -458,7 +482,8 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
       slot.tasks.delete(key);
       task.abandon(scope.cancelledBy ?? new CancelledError({ what: "The operation", reason: "" }));
     }
-    // A fork must know that the attempt has started. The rows of a cancelled run tell it; otherwise the history does.
+    // A fork must not repeat an `atMostOnce` step that was cut off in flight, so evidence of the start has to remain. If the run is being
+    // cancelled, the step's row stays, and the run's end lists it as started. Otherwise an "interrupted" outcome goes into the history.
     if (isCutOff && slot.run.cancelRequested) return;
     if (isCutOff && slot.executor?.call.rules.recordsStartedSteps === true) {
       const outcome = interruption(operation, 1);
@@ -470,7 +495,10 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     } else if (hasRows) this.#own.cancelTimer(slot, key);
   }
 
-  /** Nobody would get the value of a promise whose scope has timed out, so it expires. */
+  /**
+   * Expires the durable promises of scopes that were cancelled while their run continues, by making their timers due at once. Otherwise a
+   * caller could still settle such a promise, and the function would never receive the value.
+   */
   #expirePromises(slot: RunSlot, { operations, call }: RunExecutor): void {
     for (const { key, scope } of operations.cancelledPromises ?? []) {
       const known = slot.run.pending(key);
@@ -491,9 +519,9 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   #cleanUp(slot: RunSlot, executor: RunExecutor): void {
     const { operations } = executor;
     for (const { key } of [...slot.run.pendingOperations()].filter(isWaiting)) {
-      // The run's own timers have keys that no operation can have.
+      // Keys with "$" belong to the engine, such as that of the run's timeout. The function never has an operation for them.
       if (operations.get(key) !== undefined || key.startsWith("$")) continue;
-      // The old branch of a patch may still create the operation: keep the timer until that is known.
+      // A marker is unanswered, and its old branch may still create this operation. The timer stays, and is checked after the answer.
       if (executor.patches?.isOpen && !operations.isCreated(key)) {
         slot.term.hasToCleanUp = true;
         continue;
@@ -522,15 +550,19 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     for (const task of tasks) task.abandon(reason);
   }
 
-  /** Called before several tasks are abandoned. A waiting step would get the capacity of a running one, and count towards a rate. */
+  /**
+   * Ends a step's wait for a worker. Called for all tasks before any is abandoned: otherwise a waiting step would be granted the capacity
+   * that a running one frees, and use up a start of its queue's rate.
+   */
   #leaveQueue(task: Task | undefined): void {
     if (task?.placement?.isWaiting) this.workers.leave(task.placement);
   }
 
   #due(timer: Timer): void {
-    // The state sets it again when a paused run resumes. A waiting fork retries its steps when it is admitted.
+    // No timer fires while the run defers its events. None is lost: apply reports a paused run's timers again when it resumes, and a queued
+    // fork retries its steps when it is admitted.
     if (heldAt(timer.run) !== null) return;
-    // The delay of a queued run is ended by an Admit, and the state would refuse the timer until then.
+    // A row with `place` is a queued run's entry. Its start delay ends with an Admit command, and apply would refuse a TimerFired.
     if (timer.operation.place !== undefined) return;
     const slot = this.#slotOf(timer);
     if (slot === undefined) return;
@@ -562,25 +594,22 @@ function endWaits({ run }: RunSlot): boolean {
   return run.workflowName !== SCHEDULE_WORKFLOW;
 }
 
-/** The active runs in the state machine. */
+/** Read access to the active runs in the applied state, including those without a slot. */
 export interface ActiveRunSource {
   activeRun(workflowId: string): ActiveRun | undefined;
   /** All active runs, oldest first. */
   activeRuns(): Iterable<ActiveRun>;
 }
 
-/** Dependencies of the dispatcher. */
 export interface DispatcherOptions extends StepCalls {
-  /** This node's settings as a worker. */
   readonly self: WorkerSettings;
-  /** Null when there are no other nodes. */
+  /** The means to run steps on other nodes; null on a standalone node. */
   readonly steps: StepDependencies | null;
-  /** Number of attempts that this node runs as a worker, for any leader. */
+  /** Number of attempts that this node's worker side (workflow/worker/) runs, for any leader. They count towards `stepConcurrency`. */
   readonly assignedHere: () => number;
   /** Hands an attempt that this node started as the leader to its worker side, so that it outlives the term. */
   readonly detachAttempt: (own: OwnAttempt) => void;
   readonly log: ReplicatedLog;
-  /** The applied state. */
   readonly state: StateReader;
   readonly proposals: Proposals;
   readonly registry: Registry;
@@ -608,18 +637,17 @@ export interface DispatcherOptions extends StepCalls {
   readonly childFork: (workflowId: string, afterFailure?: AfterFailure) => Promise<RunFork | null>;
   /** Returns the slot of the active run whose timer is due. */
   readonly slotOf: (timer: Timer) => RunSlot | undefined;
-  /** Whether a run is on its way into memory. */
+  /** Whether a run is being hydrated or replayed, or waits for that. A new leader's step queues wait for such runs (inherited-steps.ts). */
   readonly isLoading: (run: ActiveRun) => boolean;
-  /** Hydrates a run, if it is still active. */
+  /** Hydrates a backlog run, if it is still active, when one of its steps has got a worker or timed out. */
   readonly hydrate: (slot: RunSlot) => void;
-  /** Calls back in a macrotask that belongs to the run. */
+  /** Calls back in a later macrotask that is attributed to the run, so that no step function runs while entries are being applied. */
   readonly inTurn: (slot: RunSlot, work: () => void) => void;
 }
 
-/** Creates the task for a pending operation. */
 function createTask(slot: RunSlot, operation: Operation, term: number, owner: TaskOwner): Task {
   const { work } = operation;
-  // No options object, because this runs for every step.
+  // StepTask takes positional arguments, which saves allocating an options object for every step.
   if (work.type === "step") return new StepTask(slot, operation, term, owner);
   const options = { slot, operation, term, owner };
   switch (work.type) {

@@ -1,4 +1,13 @@
-/** Ends a drain when the leader has nothing in flight that the next leader could misjudge. */
+/**
+ * Ends a leader's drain when nothing is in flight that the next leader could misjudge.
+ *
+ * The next leader assumes that a pending step may have run. So a draining leader marks its waiting steps as not started, and withdraws the
+ * recorded start of a first attempt that has not begun (step-start.ts). It also waits for the workflow functions to consume their events,
+ * because the steps that they call next need that mark too.
+ *
+ * If the drain runs out of time, the leader records the workers of the attempts in flight (`Dispatcher.saveSteps`). A node that closes or
+ * leaves first ends its own attempts as failures that do not count (`isGivenUp`); to sagas and forks, their outcome stays unknown.
+ */
 import type { RunSlot } from "./run-slot.ts";
 
 /** Callers that wait until no step of the group is in flight and the log marks all other steps as not started. */
@@ -13,7 +22,6 @@ export class Drains {
     this.#hasRunningSteps = hasRunningSteps;
   }
 
-  /** True while a drain would have to wait. */
   get isBusy(): boolean {
     return this.#following > 0 || this.#hasRunningSteps();
   }
@@ -25,7 +33,7 @@ export class Drains {
     this.check();
   }
 
-  /** Called when a step of this run has settled, so its workflow function continues. */
+  /** Called when an attempt has settled. Extends the drain until the function has consumed the result, because it may call more steps. */
   settled(slot: RunSlot): void {
     if (this.#waiting.length === 0) return;
     if (!slot.progress.isEvicted) this.#follow(slot);

@@ -16,11 +16,11 @@ export interface FailureLogOptions {
   /** Scheduler for background work that no caller waits for. */
   readonly scheduler: Scheduler;
   readonly logger: Logger;
-  /** Reads the trace context of a run that may not be in memory. */
+  /** Reads a run's trace context from the state, because the run may not be in memory. It links the log line to the trace. */
   readonly storedTrace: (run: RunName) => string | undefined;
 }
 
-/** An attempt that failed. */
+/** The details that the log line of a failed attempt shows. */
 export interface FailedAttempt {
   readonly attempt: number;
   /** The value that the step's function threw. */
@@ -29,21 +29,20 @@ export interface FailedAttempt {
   readonly retryInMs: number;
   /** True if the attempt does not count towards the step's maximum. */
   readonly isUncounted: boolean;
-  /** Set if this was the last attempt. */
+  /** Set if this was the last attempt: whether the step is parked or its run is paused. */
   readonly exhausted?: "park" | "pause" | undefined;
 }
 
-/** Maximum number of lines of each kind per period. */
+/** Maximum number of lines per period, for steps and for runs each. */
 const LINES_MAX = 100;
-/** Length of a period, in ms. */
 const PERIOD_MS = 1000;
 
-/** Lines of one kind. */
+/** The rate limit of one kind of line. Steps and runs each have their own, so that failing steps cannot crowd out failed runs. */
 interface Lines {
   readonly level: "warn" | "error";
   /** Message logged when lines were suppressed. */
   readonly more: string;
-  /** Failures in this period. */
+  /** Failures in this period, including those beyond `LINES_MAX`, which were suppressed. */
   count: number;
 }
 
@@ -62,7 +61,7 @@ export class FailureLog {
     this.#logger = logger;
   }
 
-  /** Logs a failed attempt that will be retried. */
+  /** Logs a failed attempt after which the step stays pending: it is retried or parked, or its run is paused. */
   attemptFailed(task: Task, failed: FailedAttempt): void {
     const { attempt, error, retryInMs, isUncounted, exhausted } = failed;
     if (exhausted !== undefined) {
@@ -89,7 +88,7 @@ export class FailureLog {
     const what = "a step failed and will not be retried";
     this.#log(this.#steps, what, () => ({ ...this.#namesOf(task), attempts, err: error }));
     const { work, scope } = task.operation;
-    // Never suppressed: the function may catch the saga's error, or lose it in a race.
+    // A failed compensation bypasses the rate limit, because the function may catch the saga's error or lose it in a race.
     if (work.type === "step" && work.undoes !== undefined)
       this.#logger.error(this.#namesOf(task), "a compensation failed; its saga is not undone");
     else if (scope.saga !== null && isTimeout(error)) this.outcomeUnknown(task);
@@ -145,7 +144,7 @@ export class FailureLog {
   }
 }
 
-/** True if an attempt timed out, so it may still take effect. */
+/** True for the error of an attempt that timed out. Its function may still be running, so it may yet take effect. */
 export function isTimeout(error: Error): boolean {
   return matchesError(error, StepTimeoutError) || matchesError(error, HeartbeatTimeoutError);
 }

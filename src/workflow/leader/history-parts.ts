@@ -1,4 +1,4 @@
-/** Finds what has filled a history, for the error of its run. */
+/** Finds what has filled a history, so that the HistoryLimitError that fails the run can name the cause. */
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { HistoryLimits } from "../../model/base/limits.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";

@@ -1,11 +1,11 @@
-/** Holds the step queues after an election, until the new leader knows which steps already use their capacity. */
+/** Keeps the step queues closed after an election, until the new leader knows which running steps already use their capacity. */
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { TimerHandle } from "../../util/scheduler.ts";
 import { longRunningAttempt } from "../attempt/step-retries.ts";
 import type { DispatcherOptions } from "./dispatcher.ts";
 import { attemptId } from "./remote-worker.ts";
 
-/** Maximum time for which a run that is blocked, or whose definition is missing, holds up the step queues, in ms. */
+/** How long the step queues wait for a run that is not being loaded, in ms. A blocked run would otherwise close them permanently. */
 const WAIT_MS = 1000;
 
 /**
@@ -14,9 +14,9 @@ const WAIT_MS = 1000;
  */
 export class InheritedSteps {
   readonly #options: Pick<DispatcherOptions, "scheduler" | "isLoading">;
-  /** Called when none are left. */
+  /** Opens the step queues. Called when the replays have reached all inherited steps, or the wait is given up. */
   readonly #onAllMet: () => void;
-  /** The run of each step, by its attempt id. */
+  /** The inherited steps that no replay has reached yet, by `attemptId`, each with its run. */
   readonly #ids = new Map<string, ActiveRun>();
   #timer: TimerHandle | null = null;
 
@@ -29,7 +29,7 @@ export class InheritedSteps {
     return this.#ids.size === 0;
   }
 
-  /** Called when a term starts, with the active runs. */
+  /** Collects the steps that the state records as running on a worker. */
   startTerm(runs: Iterable<ActiveRun>): void {
     for (const run of runs) {
       const { runId } = run;
@@ -42,8 +42,8 @@ export class InheritedSteps {
   }
 
   /**
-   * Called when a step is dispatched in this term. Waiting steps are notified asynchronously, because this step is about to take its queue
-   * capacity.
+   * Called when a replay has reached a step. After the last inherited step, the queues open only in a later macrotask, because that step
+   * must first take its capacity in them.
    */
   met(step: { readonly runId: Uint8Array; readonly key: string }): void {
     if (this.isEmpty) return;
@@ -51,7 +51,6 @@ export class InheritedSteps {
     if (this.isEmpty) this.#after(0);
   }
 
-  /** Called when the term ends. */
   end(): void {
     this.#ids.clear();
     if (this.#timer !== null) this.#options.scheduler.clearTimeout(this.#timer);

@@ -11,24 +11,26 @@ import type { Proposal } from "../../model/state/replicated-log.ts";
 
 /** Size from which a command is large, in bytes. */
 export const LARGE_BYTES: number = 256 * 1024;
-/** Share of `inFlightBytesMax` that large commands fill before the next one waits. */
+/** Large commands wait while those in the log fill this share of `inFlightBytesMax`. The rest stays free for small commands. */
 const WINDOW_SHARE = 1 / 8;
 
-/** The large proposals of one leader. */
+/** Queues large commands by workflow id, each with the small commands that follow it. */
 export class LargeProposals<Request extends Pick<Proposal, "command" | "source">> {
-  /** Bytes that wait here. */
   waitingBytes = 0;
-  /** True from when `inFlightBytesMax` wait until half of that does. The steps of `workflows` do not start meanwhile, which bounds memory. */
+  /**
+   * Set when `waitingBytes` reaches `inFlightBytesMax`, and cleared below half of that. Meanwhile the steps of `workflows` do not start,
+   * which bounds the memory that their results take.
+   */
   isFull = false;
-  /** Names of the workflows whose runs have proposed large commands since none was in flight. */
+  /** Names of the workflows that have proposed large commands, and so are throttled by `isFull`. Cleared when none is in flight. */
   readonly workflows: Set<string> = new Set();
-  /** Called when `isFull` has become false. */
+  /** Called when `isFull` has become false, so that the throttled steps start. */
   onCapacity: () => void = () => {};
   readonly #bytesMax: number;
   readonly #submit: (request: Request) => void;
   readonly #waiting = new Map<string, Request[]>();
   #waitingCallBytes = 0;
-  /** Bytes of the large commands that the log has. */
+  /** Bytes of the large commands that were passed to the log and are not yet committed or dropped. */
   #submittedBytes = 0;
 
   constructor(inFlightBytesMax: number, submit: (request: Request) => void) {
@@ -36,7 +38,10 @@ export class LargeProposals<Request extends Pick<Proposal, "command" | "source">
     this.#submit = submit;
   }
 
-  /** Submits a proposal, or queues it. Returns false for a call that finds no capacity. `logBytes` are in flight in the log. */
+  /**
+   * Submits a proposal, or queues it. Returns false to refuse a client's call for lack of capacity; the engine's own commands are never
+   * refused. `logBytes` is the size of all proposals in flight in the log.
+   */
   add(request: Request, logBytes: number): boolean {
     const { command, source } = request;
     const isLarge = command.length >= LARGE_BYTES;
@@ -55,7 +60,7 @@ export class LargeProposals<Request extends Pick<Proposal, "command" | "source">
     return true;
   }
 
-  /** Called when the log has committed or dropped a large command. */
+  /** Makes room for the next large command when the log has committed or dropped one. */
   settled({ command }: Request): void {
     this.#submittedBytes -= command.length;
     this.#advance();
@@ -74,7 +79,7 @@ export class LargeProposals<Request extends Pick<Proposal, "command" | "source">
   #advance(): void {
     for (const [workflowId, queue] of this.#waiting) {
       if (this.#submittedBytes >= this.#bytesMax * WINDOW_SHARE) break;
-      // The first is large. The small ones after it have waited only for that.
+      // A queue always begins with a large command. The small ones up to the next large one have waited only for it, so they go along.
       const end = queue.findIndex(({ command }, at) => at > 0 && command.length >= LARGE_BYTES);
       this.#submittedBytes += queue[0]?.command.length ?? 0;
       this.#waiting.delete(workflowId);

@@ -1,6 +1,11 @@
 /**
- * Assigns attempts to workers, and lets the long-running ones outlive their leader. Such an attempt that the leader started itself is
- * handed to its node's worker side (workflow/worker/). From then on it is like a remote attempt: the log records its worker.
+ * Assigns attempts to workers, and lets the long-running ones outlive their leader.
+ *
+ * The log records the worker of an attempt within about a second, or before the start if the step has a `queueKey`. The next leader then
+ * waits for that worker's result instead of running the step again. Shorter attempts save that write.
+ *
+ * An attempt that the leader runs itself would be aborted with the term. So once it is long-running, it is handed to the node's *worker
+ * side* (workflow/worker/), which serves any leader, and is treated like a remote attempt.
  */
 import type { PendingOperation } from "../../machine/effects.ts";
 import type { Command } from "../../model/commands/command.ts";
@@ -14,29 +19,27 @@ import type { RunSlot } from "./run-slot.ts";
 import { refOf, type Task, type TaskOwner } from "./task.ts";
 import type { StepPlacement } from "./waiting-steps.ts";
 
-/** The task that owns an attempt. */
 type AttemptTask = Task & StepRunOwner & RemoteAttemptOwner;
 
-/** The parameters of a new attempt. */
 interface NewAttempt {
   readonly owner: TaskOwner;
   readonly work: StepWork;
   readonly number: number;
   /** True if the attempt's start is in the log. */
   readonly isStartRecorded: boolean;
-  /** True if its worker has it already. */
+  /** True if the worker is already running the attempt, so that it must only report the result and not call the function again. */
   readonly isContinued: boolean;
-  /** Returns the time since the step was called or its run last resumed, in ms. */
+  /** Returns the time that counts towards the step's total timeout: since its call or its run's last resume, in ms. */
   readonly elapsedMs: () => number;
 }
 
-/** Assigns an attempt to a worker. */
+/** Creates the leader's view of an attempt on a worker, which also sends the assignment. */
 export function remoteAttempt(
   task: AttemptTask,
   { owner, work, number, isStartRecorded, isContinued, elapsedMs }: NewAttempt,
   worker: RemoteWorker,
 ): RemoteAttempt {
-  // No spread, because this runs for every step that is sent away.
+  // The fields are listed because an object spread is slower, and this runs for every remote attempt.
   return new RemoteAttempt({
     workflowId: task.slot.run.workflowId,
     runId: task.slot.runId,
@@ -53,7 +56,10 @@ export function remoteAttempt(
   });
 }
 
-/** Returns the command that records the worker of a task's latest attempt, so that the next leader waits for it there. 0 withdraws the record. */
+/**
+ * Returns the command that records the worker of an attempt, so that the next leader waits for it there. A `replicaId` of 0 withdraws the
+ * record.
+ */
 export function workerRecord(
   { slot, operation, attempts }: Task,
   replicaId: number,
@@ -76,10 +82,10 @@ export function reattach(
   return owner.workers.resumeAt(placement, longRunning.replicaId) ? longRunning.attempt : null;
 }
 
-/** An attempt is long-running after this time, in ms. Its worker is then in the log by the time it is a second old. */
+/** An attempt is long-running after this time, in ms. With the check interval and the commit, its worker is in the log within a second. */
 export const LONG_RUNNING_MS = 700;
 
-/** An attempt that this node started as the leader. */
+/** An attempt that this node started as the leader, with all that its worker side needs to take it over. */
 export interface OwnAttempt {
   readonly attempt: StepAttempt;
   readonly slot: RunSlot;
@@ -90,12 +96,11 @@ export interface OwnAttempt {
   readonly term: number;
 }
 
-/** The context of an attempt that may be long-running. */
 interface MaybeLongRunning {
   readonly owner: TaskOwner;
   readonly work: StepWork;
   readonly placement: StepPlacement | null;
-  /** Returns the time since the step was called or its run last resumed, in ms. */
+  /** See {@link NewAttempt.elapsedMs}. */
   readonly elapsedMs: () => number;
 }
 
@@ -113,7 +118,7 @@ export function outliveTerm(
     ...refOf(slot),
     key: operation.key,
     attempt: number,
-    // Real offers count from 1.
+    // A leader numbers its assignments to a worker from 1, so 0 cannot be mistaken for one that was really sent.
     offer: 0,
     elapsedMs: Math.floor(elapsedMs()),
     lastHeartbeat: task.heartbeatBefore(),

@@ -28,7 +28,7 @@ export class OwnProposals {
   readonly #proposals: Proposals;
   readonly #state: RowSource;
   readonly #historyCapacity: HistoryCapacity;
-  /** Called when a run is about to fail. */
+  /** Called before a run is failed for its full history, so that the dispatcher abandons its tasks. */
   readonly #failing: (slot: RunSlot) => void;
   readonly #leader: Pick<Dispatcher, "term">;
 
@@ -44,7 +44,7 @@ export class OwnProposals {
     this.#failing = failing;
   }
 
-  /** Returns false if the command was not proposed; its owner is then never called. */
+  /** Returns false, and never calls `owner`, if this node does not lead or the run's history is full. */
   propose(slot: RunSlot, command: Command, owner: ProposalOwner): boolean {
     const { term } = this.#leader;
     if (term === null) return false;
@@ -59,7 +59,7 @@ export class OwnProposals {
     return true;
   }
 
-  /** Removes an operation's rows from the state. */
+  /** Removes an operation's rows from the state. Despite its name, TimerCancelled does that for any kind of operation. */
   cancelTimer(slot: RunSlot, key: string): void {
     this.propose(slot, { type: "TimerCancelled", ...refOf(slot), key }, NO_OWNER);
   }
@@ -76,7 +76,7 @@ export class OwnProposals {
   }
 }
 
-/** Commands of a run that grow its history, except those that end it. */
+/** The commands that are checked against the history's limits. Those that end a run are exempt, because a full run must be able to end. */
 const GROWS: ReadonlySet<Command["type"]> = new Set([
   "Checkpoint",
   "UpdateCompleted",
@@ -103,9 +103,10 @@ class HistoryCapacity {
     this.#logger = logger;
   }
 
-  /** Returns null if a command of `bytes` fits into the run's history. */
+  /** Returns the details for the error if a command of `bytes` would overfill the run's history, or null if it fits. */
   fullFor(slot: RunSlot, type: Command["type"], bytes: number): FullHistory | null {
-    // A timer may fire while its run is out of memory and its backlog unknown. So the next is checked.
+    // TimerSet adds no event, but is checked too. A timer may fire while its run is evicted, when `#fitsBesideBacklog` cannot count the
+    // waiting messages and is lenient. So a run that only sleeps in a loop is stopped when it sets its next timer.
     if (!GROWS.has(type) && type !== "TimerSet") return null;
     const addedBytes = type === "TimerSet" ? null : bytes;
     const standing = historyLimitStatus(slot.run, this.#limits, addedBytes);
@@ -120,8 +121,9 @@ class HistoryCapacity {
   }
 
   /**
-   * Messages that wait for an exclusive handler must not take the room that handling them needs.
-   * Events that the function has not consumed may be such messages, up to the size of the limit.
+   * True if the command fits when the messages that wait for an exclusive handler are not counted. Otherwise a flood of messages would fill
+   * the history and fail the run before it handled any. Unconsumed events may be such messages, so they are not counted either. At most one
+   * limit's worth is left out, so a history stays within twice its limit.
    */
   #fitsBesideBacklog({ run, executor }: RunSlot, addedBytes: number | null): boolean {
     const { historyEventsMax, historyBytesMax } = this.#limits;

@@ -1,11 +1,13 @@
 /**
  * Finds work that is due on the leader and does not move, whatever the cause.
  *
- * For each reason, the watch keeps one piece of work that waits for it. That is a stall if it still waits after `stallTimeout`, and no
- * work of its kind has moved meanwhile. So a burst that is being worked off is none. Neither are running steps, nor waits that the user
- * has asked for: capacity, a queue, a pause, a hold, a retry delay.
+ * For each reason in `DESCRIPTIONS`, the watch samples one piece of work that waits for it. That is a *stall* if it still waits after
+ * `stallTimeout`, and no work of its kind has moved meanwhile. These are not stalls: a burst that is being worked off, a running step, a
+ * worker that is busy for less than `watchdog`, and the waits that the user has asked for (capacity, a queue, a pause, a hold, a retry
+ * delay).
  *
- * A worker that is busy within `watchdog` is no stall either. Only a stall of the leader itself is a reason to transfer leadership.
+ * A stall is only a suspicion, so the reaction must be harmless if it is wrong. The watch changes no result: it logs, and asks for a
+ * transfer of leadership only if this leader cannot work and another might.
  *
  * It counts checks and not time, so a process that was stopped for a while reports nothing. An ordinary step only increments counters.
  */
@@ -17,7 +19,7 @@ import type { RunSlot } from "./run-slot.ts";
 
 type Reason = Stall["reason"];
 
-/** The reasons, from causes to their effects. */
+/** The reasons, ordered from causes to their effects, so that `stall` reports the most basic one. */
 const DESCRIPTIONS: Readonly<Record<Reason, string>> = {
   commit: "the log commits nothing",
   lease: "the leader has no lease from a majority",
@@ -29,11 +31,11 @@ const DESCRIPTIONS: Readonly<Record<Reason, string>> = {
   label: "no node with the label of a step can run it",
 };
 const REASONS = Object.keys(DESCRIPTIONS) as Reason[];
-/** Reasons that lie with a worker. Another leader would wait for it too. */
+/** Reasons that lie with a worker. They cause no transfer of leadership, because another leader would wait for that worker too. */
 const OF_WORKERS: ReadonlySet<Reason> = new Set(["delivery", "label"]);
 
 const CHECKS_PER_TIMEOUT = 5;
-/** Number of slots, and of runs, that one check examines. The next one continues there. */
+/** Number of slots, and of runs, that one check examines, so that it does not block the event loop. The next check continues there. */
 const EXAMINED_MAX = 5000;
 
 /** A piece of work that is due: a run or one of its operations. Without a run, it is the node's proposals. */
@@ -45,11 +47,14 @@ interface Due {
 }
 
 interface Watched extends Due {
-  /** Progress of its kind when it was found. */
+  /** The value of `#movedOf` when the work was sampled. Any change shows that work of its kind is moving. */
   readonly moved: number;
-  /** Number of checks since then. */
+  /** Number of checks for which it has waited. It is a stall from `#checksMax` on. */
   checks: number;
-  /** True if it was not due at the last check. A step that its worker refuses is briefly in flight, again and again. */
+  /**
+   * True if the work was not due at the last check. A step that waits for a label must be missing twice to count as gone, because it is
+   * briefly in flight each time a worker refuses it.
+   */
   wasMissing: boolean;
 }
 
@@ -65,11 +70,11 @@ interface Slots {
   get(run: ActiveRun): RunSlot | undefined;
 }
 
-/** The progress watch of one group. */
+/** Samples the due work at each `check`, and reports the stalls. */
 export class ProgressWatch {
   /** Interval at which `check` must be called, in ms. */
   readonly everyMs: number;
-  /** Number of turns that have drained. */
+  /** Number of turns that have drained. The engine increments it, and its growth shows that replays are moving. */
   turnCount = 0;
   readonly #options: WatchOptions;
   readonly #dispatcher: Dispatcher;
@@ -77,7 +82,7 @@ export class ProgressWatch {
   readonly #watched = new Map<Reason, Watched>();
   readonly #nextSlots: () => RunSlot[];
   readonly #nextRuns: () => ActiveRun[];
-  /** Sum of the commits and starts, and the number of checks since it has changed. */
+  /** Sum of the commits and attempt starts, and the number of checks since it changed. Leadership moves only while it is constant. */
   #activity = { count: -1, checks: 0 };
 
   constructor(options: WatchOptions, dispatcher: Dispatcher, slots: Slots) {
@@ -120,7 +125,6 @@ export class ProgressWatch {
     return handsOver;
   }
 
-  /** Called when the term ends. */
   clear(): void {
     this.#watched.clear();
   }
@@ -155,13 +159,13 @@ export class ProgressWatch {
     return Math.max(CHECKS_PER_TIMEOUT, Math.ceil(busyMs / this.everyMs));
   }
 
-  /** True if the log stands still, which explains why work of this kind does. */
+  /** True if the log commits nothing and work of this kind depends on it. Such checks do not count, so only the cause is reported. */
   #waitsForLog(reason: Reason): boolean {
     if (reason === "commit" || reason === "label") return false;
     return this.#watched.get("commit")?.moved === this.#movedOf("commit");
   }
 
-  /** Returns a count that grows while work of this kind moves. Work without one does not wait behind other work. */
+  /** Returns a count that grows while work of this kind moves. It is always 0 for the kinds that do not queue behind other work. */
   #movedOf(reason: Reason): number {
     const { startedCount, removedTimerCount } = this.#dispatcher;
     if (reason === "commit") return this.#options.proposals.committedCount;
@@ -176,7 +180,8 @@ export class ProgressWatch {
     if (this.#options.proposals.hasUncommitted) yield { reason: "commit" };
     for (const slot of slots) {
       const { run, executor, progress } = slot;
-      // The backlog may wait for the memory of runs whose steps are running, or for their drain.
+      // A backlog run without evicted steps waits for room in the cache. While steps are running, that is no stall: their runs may fill the
+      // cache, or a drain may be waiting for them.
       const isBacklog = progress.state === "backlog" && slot.evictedSteps === null;
       const isBehind = progress.state === "hydrating" || executor?.state === "ready";
       if (isBehind || (isBacklog && !hasRunningSteps)) yield { reason: "replay", run };
@@ -194,7 +199,7 @@ export class ProgressWatch {
       for (const { key, deadline, attempt, place } of run.pendingOperations()) {
         if (deadline === null || deadline > now || place !== undefined || heldAt(run) !== null)
           continue;
-        // A retry that is due belongs to its run's slot.
+        // A due retry (`attempt > 0`) of a run with a slot may be waiting for capacity, so the loop over the slots judges it instead.
         if (attempt === 0 || this.#slots.get(run) === undefined)
           yield { reason: "timer", run, key };
       }

@@ -22,7 +22,7 @@ import type { ProposalOutcome, ProposalOwner } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { checkedOutcome, refOf, type Task, type TaskOptions, type TaskOwner } from "./task.ts";
 
-/** Base class of these tasks; subclasses implement `start`. */
+/** Implements the parts of `Task` that only matter for steps as no-ops. */
 abstract class SimpleTask implements Task {
   readonly slot: RunSlot;
   readonly term: number;
@@ -32,7 +32,7 @@ abstract class SimpleTask implements Task {
   isKnownSlow = false;
   inFlightAt: number | null = null;
   protected readonly owner: TaskOwner;
-  /** True once the task is abandoned. */
+  /** True once the task is abandoned, after which it must propose nothing. */
   protected isOver = false;
   #operation: Operation;
 
@@ -48,7 +48,7 @@ abstract class SimpleTask implements Task {
     return this.#operation;
   }
 
-  /** False, because the proposal is still in flight. */
+  /** False, because the task exists only until its command is applied, so it always has work in flight. */
   get isIdle(): boolean {
     return false;
   }
@@ -71,8 +71,13 @@ abstract class SimpleTask implements Task {
 }
 
 /**
- * Returns true if the state has an operation that the function has not created: code without the patch marker created it, right after this
- * point. Also true if such code may have started a compensation here without a record.
+ * Returns true if code without this marker has already run past this point, so that the leader must answer the marker with false. The
+ * history has no later event to show that, so these signs are used:
+ * - The run is a fork that keeps an effect of its source's old branch.
+ * - A saga is open, and an earlier leader may have started a compensation here, which older replay rules do not record.
+ * - The state has an operation that the function has not created, such as a timer, a retry, or a compensation's recorded start.
+ *
+ * Nothing else is dispatched until the answer is recorded (`pendingDecisions`), so a crash leaves no effect of the new branch.
  */
 export function isInOldBranch({ run, executor, progress }: RunSlot, marker: string): boolean {
   if (executor === null) return false;
@@ -84,13 +89,13 @@ export function isInOldBranch({ run, executor, progress }: RunSlot, marker: stri
   }
   for (const { key } of run.pendingOperations()) {
     if (call.fork?.buffers(key) === true) continue;
-    // The run's own timers have keys that no operation can have.
+    // Keys with "$" belong to the engine, such as that of the run's timeout. No code creates them, so they prove nothing.
     if (!key.startsWith("$") && !operations.isCreated(key)) return true;
   }
   return false;
 }
 
-/** Proposes a value, or sets a timer. */
+/** Proposes a command that needs no preparation: a timer, an assignment, the result of an update or its validator, or a marker's answer. */
 export class ProposalTask extends SimpleTask implements ProposalOwner {
   constructor(options: TaskOptions) {
     super(options, options.operation.work.type === "timer");
@@ -128,7 +133,7 @@ export class ProposalTask extends SimpleTask implements ProposalOwner {
   }
 
   proposalSettled(_outcome: ProposalOutcome): void {
-    // If committed, the command comes back as an effect. Otherwise the term is over, and so is this task.
+    // Nothing to do: a committed command reaches the run through apply, and any other outcome means that the term is over.
   }
 }
 
@@ -150,14 +155,14 @@ export class AttributesTask extends SimpleTask implements ProposalOwner {
   }
 
   start(): void {
-    // Drop the tasks of earlier terms.
+    // Tasks of earlier terms are dropped, because this change would wait behind them permanently.
     const queue = (pendingChanges.get(this.slot) ?? []).filter(({ term }) => term === this.term);
     pendingChanges.set(this.slot, queue);
     queue.push(this);
     if (queue.length === 1) this.#propose();
   }
 
-  /** If committed, the command comes back as an effect. Otherwise the term is over, and so is this task. */
+  /** Proposes the run's next change, skipping those that were abandoned while they waited. */
   proposalSettled(): void {
     const queue = pendingChanges.get(this.slot);
     if (queue === undefined || queue[0] !== this) return;
@@ -185,7 +190,7 @@ export class AttributesTask extends SimpleTask implements ProposalOwner {
   }
 }
 
-/** Initial delay before a start is retried, in ms. It doubles with each retry. */
+/** Initial delay before a call to another run is retried, in ms. It doubles with each retry. */
 const RETRY_DELAY_MS = 50;
 const RETRY_DELAY_MAX_MS = 2000;
 
@@ -199,7 +204,7 @@ const pendingSends = new WeakMap<RunSlot, SendTask[]>();
  */
 export class SendTask extends SimpleTask implements ProposalOwner {
   readonly #work: SendWork;
-  /** Null while the command is being built. */
+  /** The Send, or a Checkpoint with the error that prevents it. Null while it is being built, and the run's later calls wait. */
   #command: Command | null = null;
   #retryDelayMs = RETRY_DELAY_MS;
   #timer: TimerHandle | null = null;
@@ -225,7 +230,8 @@ export class SendTask extends SimpleTask implements ProposalOwner {
       .then((call) => owner.admit(call))
       .then(
         (call) => {
-          // Waiting here, and not among the proposals, keeps the order of the run's calls.
+          // Older members would misread this call's payloads, so it is retried until all are upgraded. `Proposals` could defer it too, but
+          // the run's later calls would then overtake it.
           if (
             knownLevel < LEVELS.markedPayloads &&
             levelOfPayloads(encodeCommand(call)) > knownLevel
@@ -240,7 +246,10 @@ export class SendTask extends SimpleTask implements ProposalOwner {
       );
   }
 
-  /** An error that may pass, such as that of a node which is restarting, is not a result: the call waits until its scope is cancelled. */
+  /**
+   * Makes the error the call's result. With `retries`, a transient error, such as that of a restarting node, is retried instead until the
+   * call's scope is cancelled.
+   */
   #prepareFailed(error: unknown, retries = this.#work.retries): void {
     const { key, scope } = this.operation;
     const mayPass = retries === true && isInstance(error, RaftworkError) && error.retryable;
@@ -275,11 +284,11 @@ export class SendTask extends SimpleTask implements ProposalOwner {
     this.#proposeReady();
   }
 
-  /** If committed, the command usually comes back as an effect. Otherwise the term is over, and so is this task. */
+  /** Proposes the call again if apply has put it off. Any other result reaches the run through apply. */
   proposalSettled(outcome: ProposalOutcome): void {
     if (this.isOver || outcome.type !== "committed" || outcome.result.type !== "ignored") return;
     if (outcome.result.reason !== "notReached") return;
-    // A start with a signal found a run that is about to end.
+    // The call is a start, and the run that has its workflow id is about to end and takes no more messages. It can succeed after that end.
     this.#retry(() => {
       const command = this.#command;
       if (command !== null) this.owner.propose(command, this, this);
@@ -302,7 +311,7 @@ export class SendTask extends SimpleTask implements ProposalOwner {
     };
   }
 
-  /** Puts a start into the trace of this run. A leader without an SDK passes the context on, because workers may have one. */
+  /** Puts a start into the trace of this run. A leader without a tracing SDK passes the context on, because workers may have an SDK. */
   #traced(start: RunStart): RunStart {
     const { logger, nodeId, knownLevel } = this.owner;
     const parent = this.slot.trace;

@@ -1,8 +1,9 @@
 /**
- * Tracks this node's proposals until their outcome is known.
+ * Tracks this node's proposals until their outcome is known. Each gets a *ticket*, a number by which the log reports that outcome.
  *
- * The engine's proposals are kept until they are committed or their term ends, and are retried if the log had no capacity. External calls
- * are refused at once instead. Large commands wait for their turn in LargeProposals. No command is proposed unless all members of the group support it.
+ * A command cannot enter the log while the log has no capacity, or while some member does not support its command level. (A removed replica
+ * counts as long as it votes.) In both cases the engine's own proposals wait, at most until the term ends, and clients' calls are refused
+ * at once. Large commands also wait for their turn in `LargeProposals`.
  */
 import { APPLIED } from "../../machine/batch-changes.ts";
 import type { CommandResult } from "../../machine/effects.ts";
@@ -21,7 +22,10 @@ import { TicketQueue } from "../../util/ticket-queue.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
 import { LARGE_BYTES, LargeProposals } from "./large-proposals.ts";
 
-/** The outcome of a proposal. After `lost` it may still commit. `tooNew`: some member does not support the command. */
+/**
+ * The outcome of a proposal. A `dropped` or `tooNew` command never entered the log. A `lost` one may still commit, because its term ended
+ * or the log closed before the outcome was known.
+ */
 export type ProposalOutcome =
   | { readonly type: "committed"; readonly result: CommandResult }
   | { readonly type: "dropped"; readonly reason: DropReason }
@@ -35,15 +39,14 @@ export interface TooNew {
   readonly knownLevel: number;
 }
 
-/** Receives the outcome of a proposal. */
+/** Receives the outcome of a proposal, exactly once. If the term ends first, that outcome is `lost`. */
 export interface ProposalOwner {
   proposalSettled(outcome: ProposalOutcome): void;
 }
 
-/** An owner that ignores the outcome. */
+/** The owner for proposals whose outcome needs no handling. */
 export const NO_OWNER: ProposalOwner = Object.freeze({ proposalSettled: () => {} });
 
-/** One command to propose. */
 interface ProposalRequest {
   readonly command: Uint8Array;
   readonly term: number;
@@ -56,10 +59,9 @@ interface ProposalRequest {
 const RETRY_DELAY_MS = 5;
 const COMMITTED: ProposalOutcome = { type: "committed", result: APPLIED };
 const LOST: ProposalOutcome = { type: "lost" };
-/** No proposal has this ticket. */
 const NO_TICKET = 0;
 
-/** The in-flight proposals of one group. */
+/** Passes commands to the log, and reports each outcome to the proposal's owner. */
 export class Proposals {
   readonly large: LargeProposals<ProposalRequest>;
   readonly #log: ReplicatedLog;
@@ -77,9 +79,9 @@ export class Proposals {
   #timed = NO_TICKET;
   #timedSince = 0;
   #isClosed = false;
-  /** Called when the last proposal that waited for capacity has been passed to the log. */
+  /** Called when the last proposal that waited for capacity has been passed to the log, so that steps can start again. */
   onCapacity: () => void = () => {};
-  /** Number of this node's proposals that have been committed. */
+  /** Number of this node's committed proposals. `ProgressWatch` and `BusyTimes` measure the engine's activity by it. */
   committedCount = 0;
 
   /** `levels` defaults to those of this version; tests set it to simulate another version. */
@@ -112,12 +114,12 @@ export class Proposals {
     return this.#waiting.length > 0;
   }
 
-  /** True while a proposal is on its way to the log, or waits for capacity. */
+  /** True while a proposal is in the log without an outcome, or waits for capacity. If none commits meanwhile, the log has stalled. */
   get hasUncommitted(): boolean {
     return !this.#requests.isEmpty || this.congested;
   }
 
-  /** Sets the command level that all members support. Newer commands are not proposed. */
+  /** Sets the command level that all members support. If it has risen, retries the proposals that waited for it. */
   knownToAll(level: number): void {
     const isHigher = level > this.#knownLevel;
     this.#knownLevel = level;
@@ -133,15 +135,14 @@ export class Proposals {
     return Math.min(this.#knownLevel, this.#newestLevel);
   }
 
-  /** Returns the level of an encoded command. */
   levelOf(command: Uint8Array): number {
     return levelOfCommand(command, this.#levels);
   }
 
-  /** Passes a command to the log. */
+  /** Passes a command to the log, which appends it only in `term`, so that a result computed in one term is never proposed in another. */
   propose(command: Uint8Array, term: number, source: ProposalSource, owner: ProposalOwner): void {
     if (this.#isClosed) return settleLater(owner, { type: "dropped", reason: "closed" });
-    // One object serves as the log's proposal and as the entry that is kept here.
+    // One object serves as the log's proposal and as the entry in `#requests`, which saves an allocation for every command.
     const request = { command, term, source, owner, ticket: NO_TICKET };
     if (this.#knownLevel < this.#newestLevel && this.#isTooNew(request)) return;
     if (command.length >= LARGE_BYTES || this.large.waitingBytes > 0) {
@@ -156,7 +157,7 @@ export class Proposals {
     this.#log.propose(request);
   }
 
-  /** Called when a batch of this node's proposals is committed and applied. */
+  /** Gives the owners their results when a batch of this node's proposals has been applied. */
   committed(tickets: readonly number[], results: readonly CommandResult[]): void {
     this.committedCount += tickets.length;
     for (let at = 0; at < tickets.length; at += 1) {
@@ -172,7 +173,7 @@ export class Proposals {
     }
   }
 
-  /** Called when the log did not append these proposals. */
+  /** Handles proposals that the log did not append. The engine's are retried if the reason is temporary; other owners are notified. */
   dropped(tickets: readonly number[], reason: DropReason): void {
     const forLoad = reason === "overloaded" || reason === "transferring";
     for (const ticket of tickets) {
@@ -203,7 +204,7 @@ export class Proposals {
     this.termEnded();
   }
 
-  /** Disarms the timer. */
+  /** Cancels the pending retry of the proposals that wait for capacity. */
   stop(): void {
     if (this.#timer !== null) this.#scheduler.clearTimeout(this.#timer);
     this.#timer = null;

@@ -4,8 +4,11 @@
  * One request is in flight at a time; later attempts go with the next. An unacknowledged request is resent, which is safe because a worker
  * starts an attempt once.
  *
- * No step starts after the leader lease, however late the request arrives. Each response carries a lease token, which is the worker's
- * clock. The leader returns it with the time since it arrived plus the lease that is left.
+ * No step may start after the leader's lease, however late the request arrives, because another leader may be running it by then. The two
+ * nodes share no clock, so:
+ * 1. Each response carries a *lease token*, a reading of the worker's clock.
+ * 2. The leader sends the token back, with the time since it arrived plus the lease that is left.
+ * 3. The worker adds that duration to the reading, which gives it a deadline on its own clock.
  */
 
 import { HeartbeatTimeoutError, StepTimeoutError } from "../../errors/index.ts";
@@ -38,7 +41,6 @@ export interface RemoteWorkerOptions {
   readonly replicaId: number;
   readonly group: number;
   readonly term: number;
-  /** This node's replica. */
   readonly leaderId: () => number;
   readonly link: StepLink;
   readonly scheduler: Scheduler;
@@ -47,7 +49,7 @@ export interface RemoteWorkerOptions {
   readonly appliedIndex: () => number;
   /** Returns the time left of the leader lease, in ms. */
   readonly leaseLeftMs: () => number;
-  /** Called when the worker's availability has changed or become known. */
+  /** Called when the worker's availability has changed or become known, so that the waiting steps are offered again. */
   readonly onNews: () => void;
 }
 
@@ -66,18 +68,18 @@ const MESSAGE_BYTES = 1_048_576;
 /** Approximate size of an assignment without its heartbeat. */
 const STEP_BYTES = 256;
 
-/** A reading of the worker's clock, held by the leader. */
+/** A reading of the worker's clock. The leader does not interpret the bytes, and only sends them back. */
 interface LeaseToken {
   readonly bytes: Uint8Array;
   /** Arrival time on this node's monotonic clock, in ms. */
   readonly cameAt: number;
-  /** Round-trip time. */
+  /** Round-trip time of the request that fetched the token, in ms. */
   readonly wayMs: number;
 }
 
 const NO_LEASE_TOKEN: LeaseToken = { bytes: new Uint8Array(0), cameAt: -Infinity, wayMs: Infinity };
 
-/** Another node as a worker. */
+/** Sends assignments to one node, and learns its capacity, labels and restarts from the responses. */
 export class RemoteWorker implements StepWorker {
   readonly isHere: boolean = false;
   count = 0;
@@ -87,7 +89,7 @@ export class RemoteWorker implements StepWorker {
   #waiting: RemoteAttempt[] = [];
   #lastAnswer: AssignmentsAnswer | null = null;
   readonly window: AssignmentWindow = new AssignmentWindow();
-  /** The recent lease token with the shortest round trip. */
+  /** The recent token with the shortest round trip, because a token's time in transit shortens the worker's deadline. */
   #leaseToken = NO_LEASE_TOKEN;
   #state: "unknown" | "open" | "tooOld" | "away" = "unknown";
   #isSending = false;
@@ -118,12 +120,11 @@ export class RemoteWorker implements StepWorker {
     return this.#state === "open" && !this.isDraining;
   }
 
-  /** Whether its last response showed a drain. */
   get isDraining(): boolean {
     return this.#lastAnswer?.isDraining === true;
   }
 
-  /** True for a short time after the worker was too slow to start its only attempt. */
+  /** True for a short time after the worker was too slow to start even a single attempt. It gets no attempts meanwhile. */
   get isPaused(): boolean {
     return this.window.isPaused(this.#options.scheduler.now());
   }
@@ -143,7 +144,10 @@ export class RemoteWorker implements StepWorker {
     return label === `node:${this.nodeId}` || this.#lastAnswer?.labels.includes(label) === true;
   }
 
-  /** Polls the worker if that is due. Returns true if it needs further polling. */
+  /**
+   * Sends a request, if one is due, to learn whether an unavailable worker is back or a busy one has restarted. Returns false for an idle,
+   * available worker, which needs no polling.
+   */
   poll(): boolean {
     const isBusy = this.isOpen && this.attempts.size > 0;
     if (this.isOpen && !isBusy) return false;
@@ -156,27 +160,32 @@ export class RemoteWorker implements StepWorker {
     return true;
   }
 
-  /** Called when the worker wants to stop. Returns true while it has attempts, or may get some because no response has shown its drain. */
+  /**
+   * Called when the worker asks whether it may stop. Returns true if it must stay: it has attempts, or an assignment may be on its way
+   * because no response has shown its drain yet. In that case a request is sent to fetch such a response.
+   */
   signingOff(): boolean {
     if (this.isOpen) this.sendAssignments();
     return this.isOpen || this.attempts.size > 0;
   }
 
-  /** Returns the sequence number of the worker's next assignment in this term. */
+  /** Numbers an assignment. A refused attempt may be assigned here again, and the number tells which *offer* a report is about. */
   nextOffer(): number {
     this.#offers += 1;
     return this.#offers;
   }
 
-  /** Assigns an attempt to the worker. */
   assign(attempt: RemoteAttempt): void {
     this.#waiting.push(attempt);
-    // The node has left since it was chosen, as while the attempt's start was being recorded.
+    // The node may have left the cluster since it was chosen, for example while the attempt's start was being recorded. The loss is
+    // reported in a microtask, because the task does not have its attempt object yet.
     if (this.#isOver) queueMicrotask(() => this.#loseAttempts());
     else this.sendAssignments();
   }
 
-  /** Sends the waiting assignments, or requests a lease token. */
+  /**
+   * Sends the waiting assignments. Without any, or without a fresh lease token, an empty request fetches a token and the worker's status.
+   */
   sendAssignments(): void {
     if (this.#isSending || this.#isOver) return;
     this.#isSending = true;
@@ -191,7 +200,7 @@ export class RemoteWorker implements StepWorker {
     this.#loseAttempts();
   }
 
-  /** Called when the term ends or the node is no longer a member. */
+  /** Stops sending, because the term has ended or the node is no longer a member. */
   end(): void {
     this.#isOver = true;
     this.#waiting = [];
@@ -211,9 +220,10 @@ export class RemoteWorker implements StepWorker {
   /** Sends one request. Returns false if the next one should not follow immediately. */
   async #send(): Promise<boolean> {
     const { link, scheduler, replicaId } = this.#options;
-    // It was chosen before its drain was known, and may be gone before it can refuse.
+    // Unsent attempts are taken back from a draining worker. It might stop before it could refuse them, which would leave their outcome
+    // unknown.
     if (this.#lastAnswer?.isDraining) this.#loseAttempts(({ isMaybeThere }) => !isMaybeThere);
-    // Read the clock before the lease: the process may be paused in between.
+    // The clock is read before the lease, so that a pause of the process in between shortens the worker's deadline and cannot extend it.
     const sentAt = scheduler.now();
     const leaseLeftMs = Math.min(this.#options.leaseLeftMs(), LEASE_MS_MAX);
     const tokenAgeMs = sentAt - this.#leaseToken.cameAt;
@@ -238,7 +248,7 @@ export class RemoteWorker implements StepWorker {
       for (const attempt of isNew) attempt.isMaybeThere = false;
       this.#state = answer.type === "tooOld" ? "tooOld" : "away";
     }
-    // Resend the attempts that are still pending.
+    // The request has failed, so its attempts return to the front of the queue to be resent.
     this.#waiting = this.#pending([...attempts, ...this.#waiting]);
     if (this.#state !== "open") this.#loseAttempts(({ isMaybeThere }) => !isMaybeThere);
     this.#options.onNews();
@@ -278,7 +288,7 @@ export class RemoteWorker implements StepWorker {
     if (!isSame || now - sentAt <= wayMs || now - cameAt > LEASE_TOKEN_MS / 2) {
       this.#leaseToken = { bytes, cameAt: now, wayMs: now - sentAt };
     }
-    // The worker has restarted: the attempts of its previous process are lost.
+    // Another boot id (`life`) means that the worker has restarted, so the attempts of its previous process are lost.
     if (!isSame) this.#loseAttempts();
     if (!wasOpen || !isSame) this.#options.onNews();
     return true;
@@ -328,7 +338,7 @@ export class RemoteWorker implements StepWorker {
   }
 }
 
-/** Refusals within this time count as one, in ms. */
+/** Refusals within this time halve the window only once, because one busy moment makes a worker refuse many attempts. In ms. */
 const SHRINK_INTERVAL_MS = 100;
 /** How long a worker that could not start even one attempt gets none, in ms. */
 const PAUSE_MS = 250;
@@ -352,12 +362,12 @@ export class AssignmentWindow {
     return now < this.#pausedUntil;
   }
 
-  /** Called when the worker reports on an attempt that it has started. */
+  /** Widens the window when the worker reports on an attempt that it has started. */
   served(): void {
     this.#size += 1;
   }
 
-  /** Called when the worker was too late to start an attempt. `count` is its number of attempts, including this one. */
+  /** Halves the window when the worker was too late to start an attempt. `count` is its number of attempts, including that attempt. */
   late(count: number, now: number): void {
     if (now - this.#shrunkAt < SHRINK_INTERVAL_MS) return;
     this.#shrunkAt = now;
@@ -375,30 +385,32 @@ export type RemoteAttemptEnd =
 
 /** Receives the progress and the result of a remote attempt. */
 export interface RemoteAttemptOwner {
-  /** The attempt is alive; `details` are a payload. */
+  /** Called when the step's function has sent a heartbeat. `details` are its encoded progress, which a later attempt can resume from. */
   remoteHeartbeat(attempt: RemoteAttempt, details: Uint8Array): void;
   remoteEnded(attempt: RemoteAttempt, end: RemoteAttemptEnd, tookMs: number): void;
 }
 
 interface RemoteAttemptOptions extends RunRef {
-  /** The attempt number. */
   readonly number: number;
   /** True if the attempt's start is in the log. */
   readonly isStartRecorded: boolean;
-  /** True if the worker has it already, from an earlier leader or from this node's leader side. The log then records that worker. */
+  /**
+   * True if the worker is already running the attempt, for an earlier leader or because this leader has handed over its own
+   * (long-attempts.ts). The worker must not start it again.
+   */
   readonly isContinued: boolean;
   readonly worker: RemoteWorker;
   readonly operation: Pick<Operation, "key" | "name">;
   readonly work: StepWork;
-  /** Returns the time since the step was called, in ms. */
+  /** Returns the time that has counted towards the step's total timeout, in ms. */
   readonly elapsedMs: () => number;
-  /** Details of the previous heartbeat, as a payload. */
+  /** Encoded details of the step's last heartbeat, from which this attempt can resume; null if there was none. */
   readonly lastHeartbeat: Uint8Array | null;
   readonly scheduler: Scheduler;
   readonly owner: RemoteAttemptOwner;
 }
 
-/** How much longer the leader waits than the worker's own timeouts, in ms. */
+/** How much longer the leader waits than the worker's own timeouts, in ms, so that the worker's report normally arrives first. */
 const GRACE_MS = 2000;
 
 /**
@@ -410,24 +422,23 @@ const GRACE_MS = 2000;
 export class RemoteAttempt {
   readonly number: number;
   readonly isStartRecorded: boolean;
-  /** True if the log records its worker, or that record is on its way. */
+  /** True once the leader has proposed to record the attempt's worker, which makes the next leader wait for it there. */
   isWorkerRecorded: boolean;
-  /** On this node's monotonic clock. */
+  /** Time of the assignment on this node's monotonic clock. The task records the worker once the attempt is old enough. */
   readonly assignedAt: number;
-  /** Its {@link attemptId}. */
   readonly id: string;
   readonly lastHeartbeat: Uint8Array | null;
-  /** True if the worker has or may have received it. */
+  /** True if the worker may have received the assignment. If the worker is then lost, the attempt's outcome is unknown. */
   isMaybeThere: boolean;
-  /** True once the worker has acknowledged the assignment. */
+  /** True once the worker has acknowledged the assignment. `ProgressWatch` reports attempts for which that takes too long. */
   isDelivered = false;
   /** Latest time at which the worker may start it, however late the request arrives, on this node's monotonic clock. */
   mayStartUntil: number = -Infinity;
   readonly #options: RemoteAttemptOptions;
   readonly #clock: AttemptClock | null;
-  /** Sequence number among the worker's assignments in this term. */
+  /** The number from `nextOffer`, by which `reported` ignores reports on an earlier assignment of the same attempt. */
   readonly #offer: number;
-  /** Runs while the worker is lost but the assignment may still arrive there. */
+  /** Delays the report of a loss until `mayStartUntil`, so that this attempt cannot start after its successor. */
   #lostTimer: TimerHandle | null = null;
   #hasEnded = false;
 
@@ -446,12 +457,10 @@ export class RemoteAttempt {
     options.worker.assign(this);
   }
 
-  /** The worker's replica id. */
   get replicaId(): number {
     return this.#options.worker.replicaId;
   }
 
-  /** Returns the assignment to send to the worker. */
   assignment(): StepAssignment {
     const { workflowId, runId, operation, lastHeartbeat } = this.#options;
     return {
@@ -491,7 +500,7 @@ export class RemoteAttempt {
     const { worker, scheduler } = this.#options;
     if (what.type !== "notBegun") worker.window.served();
     else if (what.why === "late") worker.window.late(worker.count, scheduler.now());
-    // Only leaders of earlier versions need that report.
+    // "lasts" reports a long-running attempt. Only leaders of earlier releases need it; this leader measures the age itself.
     if (what.type === "lasts") return;
     if (what.type !== "heartbeat") this.#end(what, tookMs);
     else {
@@ -500,7 +509,7 @@ export class RemoteAttempt {
     }
   }
 
-  /** Discards the attempt's result. The worker learns the reason from its own log. */
+  /** Discards the attempt's result. No message is sent, because the worker sees in its own log that the step or the term has ended. */
   abandon(): void {
     this.#cleanUp();
   }
@@ -513,7 +522,7 @@ export class RemoteAttempt {
     const bounds = {
       timeoutMs: longer(timeoutMs),
       totalMs: longer(totalLeftMs(work, elapsedMs())),
-      // Not every heartbeat is reported.
+      // The worker reports heartbeats at most twice per timeout, so the leader's view may be half a timeout behind.
       heartbeatMs: longer(heartbeatTimeoutMs === null ? null : 1.5 * heartbeatTimeoutMs),
     };
     return new AttemptClock(scheduler, bounds, (bound) => {
@@ -552,7 +561,7 @@ export class RemoteAttempt {
   }
 }
 
-/** Returns the key of a step's attempt. A step has one attempt in flight at a time. */
+/** Identifies an attempt in flight across runs. The attempt number is left out, because a step has one attempt in flight at a time. */
 export function attemptId({ runId, key }: Pick<AttemptName, "runId" | "key">): string {
   return hexOfId(runId) + key;
 }

@@ -2,8 +2,13 @@
  * Ends runs on the leader: proposes a workflow function's result once it has seen all events, builds the next run for continue-as-new, and
  * warns about work that the run leaves unfinished.
  *
- * Invariant: an accepted signal is never lost. If one arrived after the last event that the function saw, the state machine does not end
- * the run. The function sees the signal, its handlers run, and the end is proposed again.
+ * Invariant: an accepted message is not lost when it races with the end:
+ * 1. The leader proposes the end with `allSeen` and the last event that the function has consumed.
+ * 2. A message is committed first.
+ * 3. Apply ignores the end ("notReached"), and marks the run as *closing*: it accepts no further messages.
+ * 4. The function consumes the message, its handler runs, and the end is proposed again.
+ *
+ * A continuation is not repeated in this way, because it carries such a message over to the next run.
  */
 
 import { createHash } from "node:crypto";
@@ -60,7 +65,7 @@ export interface RunEndsOwner {
   proposeOwn(slot: RunSlot, command: Command, owner: ProposalOwner): void;
 }
 
-/** Ends the runs of one group. */
+/** Proposes the command that ends a run, and proposes it again if a message has overtaken it. */
 export class RunEnds {
   readonly #owner: RunEndsOwner;
   readonly #nextStarts: NextStarts;
@@ -70,15 +75,16 @@ export class RunEnds {
     this.#nextStarts = new NextStarts(options);
   }
 
-  /** Returns true if the run is about to end; its remaining operations are then not dispatched. */
+  /** Proposes the run's end if its function has reached one. Returns true if so; its remaining operations are then not dispatched. */
   maybeEnd(slot: RunSlot, executor: RunExecutor): boolean {
-    // A paused run ends when it resumes.
+    // The end of a paused run is proposed only after it resumes.
     if (slot.isPaused) return executor.call.ending !== null;
     if (executor.patches?.hasUnrecorded) return false;
     const ending = executor.call.ending ?? this.#endingWithoutHandlers(slot, executor);
     if (ending === null) {
       const { call, continuation } = executor;
-      // With continue-as-new, the next run receives later signals.
+      // The function may have ended while handlers or a clean-up keep the run active, which senders need to know. A run that continues as
+      // new needs neither mark, because the next run receives later messages.
       if (call.isCalledLate && continuation.next === null) this.#close(slot, executor);
       if (call.isCleaningUp && continuation.next === null) this.#noteCleanUp(slot, executor);
       return false;
@@ -99,7 +105,8 @@ export class RunEnds {
     if (command.type === "RunFail" && command.kind !== "cancelled") {
       const { signals, call } = executor;
       const unhandled = unhandledIn(executor);
-      // Under older rules the next seq keeps the list from being empty: a signal may arrive before the commit.
+      // Without the rule `reportsUnhandled`, apply frees the request ids of unhandled signals only if this list is not empty. A signal may
+      // still arrive before the commit, so the next seq is always listed.
       const next = { from: consumedThrough + 1, through: consumedThrough + 1 };
       if (call.rules.reportsUnhandled) command = { ...command, unhandled };
       else if (signals.hasLocked && call.rules.freesUnhandledIds)
@@ -125,7 +132,7 @@ export class RunEnds {
     try {
       const built = this.#nextStarts.of(slot, ending, this.#owner.knownLevel);
       const next = built instanceof Promise ? await built : built;
-      // Validation may have taken a long time.
+      // An asynchronous input schema may have taken so long that the term has ended or the executor was replaced.
       if (this.#owner.term !== term || slot.executor !== executor) return;
       const { consumedThrough, continuation } = executor;
       const start = this.#traced(
@@ -161,7 +168,7 @@ export class RunEnds {
     }
   }
 
-  /** Gives the next run what is left of this run's timeout. */
+  /** Gives the next run what is left of this run's timeout, so that an automatic continuation does not extend the user's limit. */
   #withTimeLeft(start: RunStart, { run }: RunSlot): RunStart {
     const deadline = run.pending(TIMEOUT_KEY)?.deadline ?? null;
     if (deadline === null) return start;
@@ -182,7 +189,7 @@ export class RunEnds {
     return trace === undefined || knownLevel < LEVELS.trace ? start : { ...start, trace };
   }
 
-  /** Retries the end after an event arrived that the function had not seen. It may have seen it by now. */
+  /** Retries an end that a message has overtaken. It checks at once, because the function may have consumed the message already. */
   #retryEnd(slot: RunSlot, executor: RunExecutor): void {
     if (slot.executor === executor) slot.term.isEndProposed = false;
     this.#checkAgain(slot, executor);
@@ -211,7 +218,10 @@ export class RunEnds {
     );
   }
 
-  /** Records a clean-up in the state, for starts with a message. Pending assignments alone are not worth a command. */
+  /**
+   * Records in the state that the run is only cleaning up. A start that carries a message then waits for the run's end, instead of losing
+   * the message to this run. Skipped if only assignments are pending, because those end with their commit.
+   */
   #noteCleanUp(slot: RunSlot, executor: RunExecutor): void {
     const isKnown = slot.run.cancelRequested || slot.run.is("cleaningUp");
     if (isKnown || this.#owner.knownLevel < LEVELS.endingRuns) return;
@@ -227,7 +237,8 @@ export class RunEnds {
     const { call, operations } = executor;
     if ((operations.cleanUp?.sagas.size ?? 0) === 0 || call.isCleaningUp)
       return call.endWithoutHandlers();
-    // The function compensates only in response to an event, and RunClosing is none.
+    // Open sagas must be undone before the end. The function advances only by events, and RunClosing is not an event, so this checkpoint
+    // tells it on every node that no more signals will come.
     const key = NO_MORE_SIGNALS_KEY;
     const outcome = {
       type: "value",
@@ -242,11 +253,11 @@ export class RunEnds {
 export function waitsForSignalsOnly({ state, signals, operations }: RunExecutor): boolean {
   if (state !== "idle" || signals.running === 0 || operations.awaitable === 0) return false;
   for (const { key, work, promise } of operations.pending()) {
-    // The leader is about to answer a marker.
+    // The leader is about to answer this marker, so the function will continue without a signal.
     if (WORK_KINDS[work.type].isMarker) return false;
-    // An operation that lost a race is not awaited.
+    // An awaited step or timer lets a handler continue without a signal. If it has lost a race, it has no listener and does not count.
     if (work.type !== "wait" && hasListener(promise)) return false;
-    // A durable promise can be settled until the run ends.
+    // A closing run still accepts the settlement of a durable promise, so this wait can end.
     if (isPromiseKey(key) && isAwaited(promise)) return false;
   }
   return true;
@@ -266,7 +277,8 @@ interface NextStartsOptions {
 
 /**
  * Builds the start of the run that another run continues as. Options that the function did not set are copied from the previous start. The
- * leader applies the definition's input schema here, once, unless the function has opted out. A version with another queue waits in it.
+ * leader applies the definition's input schema here, once, unless the function has opted out. If the next run has a workflow version with
+ * another queue, it waits for admission to that queue.
  */
 class NextStarts {
   readonly #options: NextStartsOptions;
@@ -294,7 +306,8 @@ class NextStarts {
     const taken = run.pending(QUEUE_SLOT_KEY)?.place;
     const place = taken ?? formerPlace;
     const definition = registry.get(workflowName, workflowVersion);
-    // An older member would pass the slot on to a run that waits.
+    // Moving to the next version's queue needs the support of all members. An older member would pass this run's capacity in the old queue
+    // on to the next run, although that run waits in the new queue.
     const mayMove =
       workflowVersion !== run.workflowVersion && knownLevel >= LEVELS.queueOfNextVersion;
     const queue = mayMove ? definition?.queue?.name : undefined;
@@ -316,13 +329,13 @@ class NextStarts {
         input,
         ifRunning: "useExisting",
         ifClosed: "useExisting",
-        // A continuation waits until all members have rules 1.
+        // The next run gets at least rules 1. That is safe because `Proposals` defers a continuation until all members support them.
         rules: rulesAt(Math.max(knownLevel, LEVELS.rules1)),
         ...historyLimits,
         runTimeoutMs,
         attributes,
         memo,
-        // A debounced start may have replaced that of the first.
+        // Taken from the slot and not from `first`, because a later debounced start may have replaced the metadata along with the input.
         metadata: encodeMetadata(metadata?.own),
         onFailure: nextFailureHandler(first.onFailure, definition),
         retentionMs,
@@ -356,7 +369,7 @@ export function readStart(state: NextStartsOptions["state"], run: RunSlot["run"]
   return start;
 }
 
-/** The unfinished work of a run. */
+/** The work that a run leaves unfinished. It is collected when the end is proposed, and logged only if that end is applied. */
 interface Leftovers {
   /** Keys of operations that were not awaited. */
   readonly abandoned: readonly string[];
@@ -398,7 +411,6 @@ function warnOfLostEnd(
   );
 }
 
-/** Warns about the unfinished work of an ended run. */
 function warnOfLeftovers(
   { workflowId, runNumber }: ActiveRun,
   { abandoned, waiting, signals }: Leftovers,

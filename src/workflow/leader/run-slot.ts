@@ -14,14 +14,14 @@ import type { EvictedStep } from "./backlog.ts";
 import { RunTerm } from "./run-term.ts";
 import type { Task } from "./task.ts";
 
-/** Waits until a workflow function has caught up with its history. */
+/** A caller that waits until a workflow function has caught up with its history. */
 export interface SettledWaiter {
   /** Seq through which events must be consumed. A fixed bound, because a busy run may never consume all of them. */
   readonly through: number;
   readonly notify: () => void;
 }
 
-/** One active run on this node. */
+/** Outlives the run's executors, so that tasks and waiters survive an eviction or a replay. */
 export class RunSlot {
   readonly run: ActiveRun;
   readonly progress: RunProgress;
@@ -29,25 +29,25 @@ export class RunSlot {
   readonly tasks: SmallMap<Task> = new SmallMap();
   /** Null while the run is out of memory, or its definition is not registered. */
   executor: RunExecutor | null = null;
-  /** Events that arrived while the earlier history is being read; null if no read is in progress. */
+  /** Events applied during a hydration, which the new executor gets after the history that is being read; null at other times. */
   buffered: RunEvent[] | null = null;
-  /** True while the run is queued to be recovered one at a time. */
+  /** True while the run waits for its hydration after a crash loop. Runs are then loaded one at a time, to find the one that crashes. */
   isRecovering = false;
-  /** True while the run is in the WakeQueue because an event or a timer has woken it. */
+  /** True while the run waits in the WakeQueue because of an event or a timer, so that further events do not queue it again. */
   isWoken = false;
-  /** On the leader: the first of the steps that kept waiting for a worker when the run was evicted. */
+  /** On the leader: the linked list of the steps that kept waiting for a worker when the run was evicted (backlog.ts). */
   evictedSteps: EvictedStep | null = null;
-  /** Number of its step functions that are still running here, including aborted ones. */
+  /** Number of the run's step functions still running here, even if aborted. They use its executor, so the run is not evicted until 0. */
   closures = 0;
-  /** Trace context of the run's start, if it has one. Set when its function is called. */
+  /** Trace context of the run's start, if any, which its log lines and the runs that it starts refer to. Set with the function's call. */
   trace: string | undefined = undefined;
-  /** The run's metadata, if it has some. Set when its function is called. */
+  /** The metadata of the run's start, if any, which a continuation inherits. Set when the function is called. */
   metadata: RunMetadata | undefined = undefined;
-  /** The eviction sweep in which the run was last active. */
+  /** Number of the cache's periodic sweep in which the run was last active. The cache evicts runs that have been idle for enough sweeps. */
   activeAt = 0;
-  /** Size that the cache accounts for the run; null while it is out of memory. */
+  /** Bytes that the run counts towards the cache's limit; null while it is not cached. */
   cachedBytes: number | null = null;
-  /** Waiters to notify when the executor has reached their seq, or cannot. */
+  /** The callers that wait in `whenSettled`; null if there are none, which saves an array for each slot. */
   onSettled: SettledWaiter[] | null = null;
   #term: RunTerm | null = null;
   #runId: Uint8Array | null = null;
@@ -79,7 +79,7 @@ export class RunSlot {
     return (this.#runId ??= this.run.runId);
   }
 
-  /** Frees the cached run id, which is as large as the slot. */
+  /** Frees the cached run id, which takes as much memory as the slot itself. That matters in a large backlog. */
   releaseRunId(): void {
     this.#runId = null;
   }
@@ -94,7 +94,7 @@ export class RunSlot {
     return this.executor === null ? this.buffered !== null || this.isRecovering : !this.isSettled();
   }
 
-  /** Starts the steps that were held during a pause, once the function has reached the resume event. */
+  /** Starts the steps that waited during a pause, once the function has reached the resume event. */
   resumeFromPause(): void {
     if (this.executor?.pause.hasResumed !== true || this.isPaused) return;
     if (this.progress.state === "catchingUp") return;
@@ -102,7 +102,7 @@ export class RunSlot {
     for (const task of this.tasks.values()) task.resumed();
   }
 
-  /** Returns true if the function has consumed its events through the given seq, or cannot. */
+  /** True if the function has consumed its events through the given seq, or waiting is pointless because it is halted or paused. */
   isSettled(through: number = Infinity): boolean {
     if (this.executor === null) return false;
     const { state, consumedThrough } = this.executor;
@@ -117,7 +117,6 @@ export class RunSlot {
     else (this.onSettled ??= []).push({ through: this.run.lastSeq, notify });
   }
 
-  /** Notifies and removes the waiters that are due. */
   notifySettled(isDue: (waiter: SettledWaiter) => boolean): void {
     const waiters = this.onSettled;
     if (waiters === null) return;
@@ -127,7 +126,7 @@ export class RunSlot {
     for (const { notify } of due) notify();
   }
 
-  /** True if the slot holds nothing that cannot be rebuilt from the state. */
+  /** True if the slot has nothing that cannot be rebuilt from the state, so that it can be deleted. */
   get isEmpty(): boolean {
     if (this.progress.state !== "evicted" || this.onSettled !== null) return false;
     return !this.isRecovering && this.closures === 0 && this.tasks.size === 0;

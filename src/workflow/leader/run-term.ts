@@ -6,13 +6,13 @@ import type { RunExecutor } from "../execution/executor.ts";
 import { isHalted } from "../execution/executor-owner.ts";
 import type { Operation } from "../execution/operation.ts";
 
-/** The leader's notes on one run. */
+/** Keeps the leader from proposing the same thing twice for a run, and queues the operations that it cannot dispatch yet. */
 export class RunTerm {
-  /** True once the end that the function has reached is proposed. */
+  /** True once the function's end is proposed, so that later turns do not propose it again. */
   isEndProposed = false;
   /** True while the state has timers that the function has not created. They stay until a marker is answered: its old branch may need them. */
   hasToCleanUp = false;
-  /** Operations that the gate has not let pass, in order of creation; null if there are none. */
+  /** Operations that may not have a task yet (`StepGate.runWait`), in order of creation; null if there are none. */
   queue: Operation[] | null = null;
   /** The commit that all operations wait for: that of the run's end, or of the decisions of `pendingDecisions`. */
   waitsFor: "ending" | "decision" | null = null;
@@ -36,8 +36,10 @@ export class RunTerm {
 }
 
 /**
- * True once the events that existed at the start of the term, and any Cancel, are consumed, so that operations may be dispatched. False
- * for a halted executor: it has forgotten its operations, but their records in the state may still be needed.
+ * True if the run's pending operations may be dispatched. The function must first have consumed the events that existed at the start of the
+ * term, and any Cancel, because those may settle the operations. A throw that may yet prove to be a divergence also has to wait.
+ *
+ * False for a halted executor: it has forgotten its operations, so the dispatcher would remove rows that corrected code still needs.
  */
 export function mayDispatch({ state, isInTurn, events, progress, call }: RunExecutor): boolean {
   if (isHalted(state) || isInTurn || events.hasCancelAhead) return false;

@@ -11,7 +11,7 @@ export interface SlowStepsOptions {
   /** Scheduler for background work that no caller waits for. */
   readonly scheduler: Scheduler;
   readonly logger: Logger;
-  /** True if there are no other nodes. */
+  /** True on a standalone node, where no other leader could take over a long-running attempt. */
   readonly isAlone: boolean;
 }
 
@@ -24,9 +24,9 @@ const SLOW_AFTER_MS = 60_000;
 export class SlowSteps {
   readonly #scheduler: Scheduler;
   readonly #logger: Logger;
-  /** Unordered. Each task holds its position, because a Set would hash and allocate for every step. */
+  /** Unordered. Each task stores its index (`inFlightAt`), because a Set would hash and allocate for every step. */
   readonly #attempts: Task[] = [];
-  /** Attempts without a timeout that were in flight at the last check. Checks are `SLOW_AFTER_MS` apart. */
+  /** Attempts without a timeout that were in flight at the last check. Those still in flight at the next have run for `SLOW_AFTER_MS`. */
   #seen: readonly [task: Task, attempt: number][] = [];
   #timer: TimerHandle | null = null;
   readonly #isAlone: boolean;
@@ -39,7 +39,6 @@ export class SlowSteps {
     this.#isAlone = isAlone;
   }
 
-  /** Number of attempts in flight. */
   get size(): number {
     return this.#attempts.length;
   }

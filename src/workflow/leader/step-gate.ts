@@ -1,11 +1,15 @@
 /**
  * The gate decides whether a step may start, and otherwise names what it waits for. `describe()` and the progress watch report that reason.
  *
- * A step passes it in this order: its run lets it have a task (`runWait`); nothing stops that task on this node (`stepWait`); no other step
- * is ahead of it, and it has a worker (`admit`). A remote worker asks `refusalOf` before it calls the function.
+ * A step passes three checks, the first once and the others before each attempt:
+ * 1. `runWait`: its run lets it have a task.
+ * 2. `stepWait`: no pause, retry delay or condition of this node stops the task.
+ * 3. `admit`: no other step is ahead of it, and it has a worker.
+ *
+ * A remote worker also asks `refusalOf` before it calls the function.
  *
  * Invariant: no step starts while results wait for capacity in the log, or after the leader lease has expired. During a drain, only an
- * attempt whose start is recorded does. Large results that wait hold only the steps of their own workflows.
+ * attempt whose start is recorded does. Large results that wait delay only the steps of their own workflows.
  */
 import type { StepWait } from "../../api/description.ts";
 import type { PendingOperation } from "../../machine/effects.ts";
@@ -27,7 +31,7 @@ export type GateWait = StepWait | "paused" | "retryDelay";
 
 type GateOptions = Pick<DispatcherOptions, "log" | "proposals" | "scheduler" | "inTurn">;
 
-/** The gate of one group on its leader. */
+/** Makes the leader's three checks, and starts a task that `admit` has queued when its wait is over. */
 export class StepGate {
   isClusterHeld = false;
   readonly #options: GateOptions;
@@ -46,7 +50,7 @@ export class StepGate {
     this.#suspects = new SuspectSteps(options);
     options.proposals.onCapacity = this.#deferred.wake;
     options.proposals.large.onCapacity = () => {
-      // A task may have to wait again.
+      // The set is emptied first, because a task that has to wait again adds itself back.
       const tasks = [...this.#behindLarge];
       this.#behindLarge.clear();
       for (const task of tasks) options.inTurn(task.slot, () => task.start());
@@ -59,11 +63,12 @@ export class StepGate {
 
   /** Returns why an operation gets no task yet, or null. */
   runWait({ term }: RunSlot, executor: RunExecutor, operation: Operation): StepWait | null {
-    // Nothing may act on the answer to a marker before it is recorded, or before the updates that came ahead of the run's start.
+    // An ending run starts nothing more. Neither does a run whose marker or update validator has an uncommitted result, because the next
+    // leader might decide otherwise after this operation had taken effect.
     if (term.waitsFor !== null) return term.waitsFor;
     if (!WORK_KINDS[operation.work.type].hasEffect) return null;
     if (this.isClusterHeld) return "clusterHeld";
-    // The cancellation would discard the effect.
+    // A Cancel is committed but not consumed yet. An operation started now could take effect only to have its result discarded.
     if (executor.events.hasCancelAhead) return "cancellation";
     return operation.waitsForGraph?.() === true ? "graph" : null;
   }

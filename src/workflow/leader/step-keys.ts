@@ -1,7 +1,8 @@
 /**
- * Enforces `perKey` for steps: counts the attempts of each key, and knows when a key that is at its rate may start another.
+ * Enforces the `perKey` limits of step queues. A *key* here is a step's `queueKey`, such as a customer id. This file counts the attempts of
+ * each key, and knows when a key that has used up its rate may start another.
  *
- * The limits hold under the next leader. It finds the attempts in flight because their workers are recorded before they start
+ * The limits survive a change of leader. The next leader finds the attempts in flight because their workers are recorded before they start
  * (step-task.ts), and it reads the starts that count towards a rate from the state.
  */
 import type { StepQueue } from "../../api/queue.ts";
@@ -23,7 +24,7 @@ export class StepKeys {
   readonly #options: StepKeysOptions;
   readonly #term: number;
   readonly #counts = new StepQueues();
-  /** Starts that are not proposed yet, by the window of their rate. */
+  /** Starts that `#store` has yet to propose, as names from `limitsOf`. Grouped by their rate's window in ms, as the state stores them. */
   readonly #unstored = new Map<number, string[]>();
 
   constructor(options: StepKeysOptions, term: number) {
@@ -63,7 +64,10 @@ export class StepKeys {
     return true;
   }
 
-  /** Counts an attempt. One that an earlier leader has started is in the stored starts already. */
+  /**
+   * Counts an attempt towards its key's limits. An attempt inherited from an earlier leader counts only towards the concurrency, because
+   * the constructor has read its start from the state.
+   */
   enter(step: StepPlacement, isInherited: boolean): void {
     const [limits, { scheduler }] = [limitsOf(step), this.#options];
     this.#counts.enter(
@@ -80,12 +84,12 @@ export class StepKeys {
     }
   }
 
-  /** Counts an attempt that is no longer in flight. */
+  /** Frees an ended attempt's share of the key's concurrency. Its start still counts towards the rate. */
   leave(step: StepPlacement): void {
     this.#counts.leave(limitsOf(step).filter(({ rate }) => rate === undefined));
   }
 
-  /** Proposes the starts in batches, because apply rewrites the row of the current ms for each command. */
+  /** Writes the starts to the log for the next leader. They are batched because apply rewrites a whole row of starts for each command. */
   readonly #store = (): void => {
     for (const [windowMs, stepKeys] of this.#unstored) {
       const queue = stepStartsQueue(windowMs);
@@ -96,7 +100,10 @@ export class StepKeys {
   };
 }
 
-/** Returns each limit of a step's key as a queue of its own. The names are stored, and are unique because no name has a line break. */
+/**
+ * Returns each limit of a step's key as a queue of its own, so that `StepQueues` can count it. The names are stored in the state, so their
+ * format must not change. They cannot collide, because no name has a line break.
+ */
 function limitsOf({ queues, queueKey }: StepPlacement): StepQueue[] {
   return queues.flatMap(({ name, keyConcurrency: concurrency, keyRate: rate }) => [
     { name: `${name}\n${queueKey}`, concurrency },

@@ -8,29 +8,32 @@ import {
 /** Request types: `steps` goes from a leader to a worker, `stepReports` the other way. */
 export type StepMethod = "steps" | "stepReports";
 
-/** The outcome of a request. */
+/** The outcome of a request. The failures differ in whether the other node may have acted on it. */
 export type StepLinkAnswer =
   | { readonly type: "answered"; readonly payload: Uint8Array }
-  /** The request was not delivered. */
+  /** The request was certainly not delivered, so its steps can safely go to another worker. */
   | { readonly type: "unreached" }
   /** The node's version cannot run steps for other nodes. */
   | { readonly type: "tooOld" }
   /** The request may have been handled, or may still be. */
   | { readonly type: "unclear" };
 
-/** Returns the answer to assignments as that of a worker which takes no more. */
+/**
+ * Rewrites a worker's answer to say that it is draining, so that the leader assigns it no more steps. Used for a worker with a stalled
+ * disk, which would accept steps and never start them.
+ */
 export function asDraining(answer: StepLinkAnswer): StepLinkAnswer {
   if (answer.type !== "answered") return answer;
   try {
     const draining = { ...decodeAssignmentsAnswer(answer.payload), isDraining: true };
     return { type: "answered", payload: encodeAssignmentsAnswer(draining) };
   } catch {
-    // The leader reports a malformed answer.
+    // A malformed answer is passed on unchanged, because `RemoteWorker` decodes it again and logs the error.
     return answer;
   }
 }
 
-/** Carries messages about steps. */
+/** The sending side of the channel. `StepEndpoint` is the receiving side. */
 export interface StepLink {
   /** Sends a request to a replica's node and resolves with the outcome within 2 s, and 1 s more for each MB. Never rejects. */
   request(replicaId: number, method: StepMethod, payload: Uint8Array): Promise<StepLinkAnswer>;
@@ -38,18 +41,18 @@ export interface StepLink {
 
 /** Handles step requests from other nodes. */
 export interface StepEndpoint {
-  /** Handles assignments and returns the response. @throws {MalformedBytesError} */
+  /** On a worker: takes the attempts that a leader assigns, and returns the worker's status. @throws {MalformedBytesError} */
   assigned(payload: Uint8Array): Promise<Uint8Array>;
-  /** Handles reports and returns the response. @throws {MalformedBytesError} */
+  /** On the leader: takes a worker's results and heartbeats, and returns the response. @throws {MalformedBytesError} */
   reported(payload: Uint8Array): Promise<Uint8Array>;
-  /** Called when a replica's node is gone or has been unresponsive for too long. */
+  /** Called when a node is gone or has been unresponsive for too long, so that the leader stops waiting for its attempts. */
   nodeLost(replicaId: number): void;
 }
 
 /** Dependencies that a group needs to run steps on any node. */
 export interface StepDependencies {
   readonly link: StepLink;
-  /** The boot id: random bytes that identify this process. */
+  /** Random bytes that identify this process. A leader sees from a change that the worker has restarted and lost its attempts. */
   readonly bootId: Uint8Array;
   readonly members: () => Members;
   /** Returns the nodes of which a commit needs a majority; none if the log is in a database. */

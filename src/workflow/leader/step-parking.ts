@@ -1,4 +1,11 @@
-/** Decides whether a step with `whenExhausted: "park"` parks, and describes it for the operator. Also keeps the state informed of its saga (machine/parked.ts). */
+/**
+ * Decides whether a step with `whenExhausted: "park"` parks, and describes it for the operator. Only the leader decides that; the function
+ * just sees a pending step. machine/parked.ts applies the result.
+ *
+ * If a run is terminated or times out inside a saga whose steps park, nothing is compensated, so apply lists the open saga and its running
+ * steps for an operator. No event shows those, so the leader keeps a *saga row* in the state while such a saga is open, and records each
+ * start of its steps.
+ */
 import { LEVELS } from "../../model/base/levels.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";
 import type { Failure } from "../../model/commands/command.ts";
@@ -15,13 +22,13 @@ import type { RunSlot } from "./run-slot.ts";
 import { notStartedNote } from "./step-start.ts";
 import { refOf, type Task, type TaskOwner } from "./task.ts";
 
-/** True if a saga around the step has failed. Its compensations would wait for a parked step. */
+/** True if a saga around the step has failed. The step must then not be parked, because the compensations would wait for it. */
 export function isInFailedSaga({ scope }: Operation): boolean {
   for (let { saga } = scope; saga !== null; saga = saga.outer) if (saga.isLeft) return true;
   return false;
 }
 
-/** Returns what happens to a step that has run out of attempts, and does not simply fail by its policy. */
+/** Decides the fate of a step that has run out of attempts and whose `whenExhausted` is "park" or "pause". */
 export function whenExhausted(
   { operation }: Task,
   { settings, undoes }: StepWork,
@@ -30,9 +37,10 @@ export function whenExhausted(
   if (settings.policy.whenExhausted !== "park") return "pause";
   if (undoes !== undefined || settings.totalTimeoutMs !== null) return "fail";
   if (operation.stoppedBy !== null || isInFailedSaga(operation)) return "fail";
-  // It would stop an entity.
+  // In a handler, a "park" that comes only from the defaults is ignored, because the run's later messages could wait behind the step.
   if (!settings.hasOwnExhaustion && handlersAround(operation.scope) > 0) return "fail";
-  // Without facts the run has earlier rules, under which a saga may not tell its steps that it has failed.
+  // The run is paused instead if some member cannot park steps, or if the run's replay rules are older than 3, which shows in the missing
+  // `facts`. Under those rules a failed saga may not notify its steps, so a parked step would not end.
   return knownLevel >= LEVELS.parkedSteps && operation.facts !== undefined ? "park" : "pause";
 }
 
@@ -52,7 +60,7 @@ export function isWatched({ inSaga, settings }: StepWork, { knownLevel }: TaskOw
   return inSaga !== undefined && settings.hasPark && knownLevel >= LEVELS.leftSagas;
 }
 
-/** Returns the key of the row that the outermost saga around a step needs before the step starts; undefined if it needs none. */
+/** Returns the key of the saga row that must be written with the step's start; undefined if the row exists or none is needed. */
 export function missingSagaKey(
   { slot, operation }: Task,
   work: StepWork,
@@ -63,7 +71,7 @@ export function missingSagaKey(
   return key === undefined || slot.run.pending(key) !== undefined ? undefined : key;
 }
 
-/** Proposes the rows that open sagas lack, and removes those of sagas that have closed. */
+/** Proposes the saga rows that open sagas lack, and removes those of sagas that have closed. */
 export function noteSagas(slot: RunSlot, executor: RunExecutor, owner: RunEndsOwner): void {
   const changedSagas = executor.operations.cleanUp?.changedSagas;
   if (changedSagas === undefined || owner.knownLevel < LEVELS.leftSagas) return;
@@ -91,7 +99,7 @@ export function failsInDoubt(
   owner: TaskOwner,
 ): true | undefined {
   if (!isWatched(work, owner)) return undefined;
-  // Clients throw all sorts of errors when the cancellation aborts their request.
+  // The error of a cancelled step does not prove that it had no effect: client libraries throw all sorts of errors for an aborted request.
   const isAborted = operation.scope.cancelledBy !== null && failure.code === "ERR_STEP_FAILED";
   const isLost = hasLostAttempt === true || operation.mayHaveTakenEffect(attempts);
   return isAborted || isLost || isUnanswered(failure) || undefined;

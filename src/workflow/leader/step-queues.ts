@@ -8,21 +8,20 @@ import type { StepQueue } from "../../api/queue.ts";
 import { StartTimes } from "../../machine/queues.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 
-/** One queue. */
+/** The usage of one queue: its attempts in flight, for the concurrency limit, and its recent starts, for the rate. */
 interface CountedQueue {
   underWay: number;
   readonly starts: StartTimes;
-  /** How long start times must be retained, in ms. */
+  /** The window of the queue's rate in ms, or 0 without a rate. Older starts do not count, and are forgotten. */
   windowMs: number;
 }
 
-/** The step queues of one group. Times are monotonic, in ms. */
+/** Checks steps against the limits that they bring along; only the usage is stored here. Times are monotonic, in ms. */
 export class StepQueues {
   readonly #byName = new ChurnMap<string, CountedQueue>();
-  /** The queues that are still to be checked for removal. */
+  /** The position of `#forgetOne` in its pass over all queues. */
   #names: IterableIterator<string> = [].values();
 
-  /** Number of tracked queues. */
   get size(): number {
     return this.#byName.size;
   }
@@ -33,7 +32,8 @@ export class StepQueues {
       const queue = this.#byName.get(name);
       if (queue === undefined) return true;
       if (queue.underWay >= concurrency) return false;
-      // Not `capacityAt`, which rounds differently and could refuse a step at the time for which its timer was set.
+      // The caller sets its timer by `nextAt`, so the check uses it too. `StartTimes.capacityAt` rounds differently, and could refuse the
+      // step when that timer fires.
       return rate === undefined || queue.starts.nextAt(rate) <= now;
     });
   }
@@ -46,7 +46,7 @@ export class StepQueues {
     return Math.max(...times.map((time) => time ?? 0));
   }
 
-  /** Counts a step that starts. */
+  /** Counts a starting step towards the concurrency and the rate of each of its queues. */
   enter(queues: readonly StepQueue[], now: number): void {
     for (const { name, rate } of queues) {
       const start = { at: now, count: 1, windowMs: rate?.perMs ?? 0 };
@@ -68,7 +68,7 @@ export class StepQueues {
     return queue;
   }
 
-  /** Counts a step that is no longer in flight. */
+  /** Frees an ended step's share of the concurrency. Its start still counts towards the rate. */
   leave(queues: readonly StepQueue[]): void {
     for (const { name } of queues) {
       const queue = this.#byName.get(name);
@@ -78,7 +78,6 @@ export class StepQueues {
     }
   }
 
-  /** Removes all queues. */
   clear(): void {
     this.#byName.clear();
   }

@@ -1,4 +1,10 @@
-/** The records of a step's start: the commands that write them, and the one function that reads them. */
+/**
+ * The records that tell a new leader whether a pending step has started, and the one function that reads them.
+ *
+ * A first attempt usually starts without a record, so a step without a row in the state may have run. Two records say more. A *start
+ * record* is committed before any later attempt, and before every attempt of an `atMostOnce` step. A *not-started note* says that the step
+ * has only waited.
+ */
 import type { PendingOperation } from "../../machine/effects.ts";
 import type { Command, StepAttemptStarted } from "../../model/commands/command.ts";
 import type { ProposalOutcome } from "./proposals.ts";
@@ -21,12 +27,14 @@ export function hasStarted(
   }
   const { work } = operation;
   const progress = known?.progress;
-  // A worker is recorded for an attempt that runs, or is about to. A heartbeat may be that of a failed one.
+  // A worker is recorded only for an attempt that runs or is about to. A heartbeat proves a start only while no attempt has failed
+  // (`attempt` is 0), because heartbeats outlive their attempts.
   if (progress?.replicaId || (known?.attempt === 0 && progress?.hasHeartbeat)) return "yes";
-  // The start is recorded before the function is called.
+  // A start is recorded before the function is called, so its leader may have died in between.
   if (progress?.startedAttempt) return "maybe";
   if (work.type === "step" && work.settings.isAtMostOnce) return work.mayHaveRun ? "maybe" : "no";
-  // Any other first attempt needs no record. Then the row is a retry delay, or a not-started note.
+  // Any remaining row is a retry delay or a not-started note, so nothing is in flight. Without a row, an earlier leader may have started
+  // the first attempt unrecorded.
   return known === undefined && slot.progress.mayHaveDispatched(operation) ? "maybe" : "no";
 }
 
@@ -34,8 +42,8 @@ export function hasStarted(
 const NO_DETAILS = new Uint8Array(0);
 
 /**
- * Returns the not-started note: an empty heartbeat of the first attempt, written for a step that is held by a drain or a pause, or waits with a key. It shows
- * the next leader that no attempt was made.
+ * Returns the not-started note, which is stored as an empty heartbeat of the first attempt. It is written for a step that waits during a
+ * drain or a pause, or for its `queueKey`, so that the next leader does not count an attempt that never ran.
  */
 export function notStartedNote(slot: RunSlot, key: string): Command {
   return { type: "StepHeartbeat", key, attempt: 1, details: NO_DETAILS, ...refOf(slot) };
@@ -46,7 +54,7 @@ export function startWithdrawal({ slot, operation }: Task): Command {
   return { type: "TimerCancelled", ...refOf(slot), key: operation.key };
 }
 
-/** The result of recording a start. `paused`: the run was paused first. */
+/** The result of recording a start. `paused`: apply refused it because a Pause was committed first, so the attempt must not run. */
 type StartResult = "recorded" | "paused" | "termEnded";
 
 /** Returns the record of an attempt's start. The attempt runs only after that is applied. */

@@ -1,13 +1,30 @@
 /**
- * The leader's task for one pending step: starts attempts, proposes their results, waits out retry delays, and stores heartbeats.
+ * The leader's task for one pending step: starts attempts when the *gate* (step-gate.ts) allows, proposes their results, waits out retry
+ * delays, and stores heartbeats. Only the `#become…` methods change its state. These are the usual transitions; `ENTERED_FROM` has all:
  *
- * Only the `#become…` methods change its state; docs/internals/ARCHITECTURE.md draws them.
+ * ```
+ *         paused
+ *           ↕
+ *   ┌───→ ready ←──→ recordingStart
+ *   │       │ has a worker
+ *   │       ↓
+ *   │    running ── outcome ──→ proposed
+ *   │       ├────── exhausted ──→ pausingRun
+ *   │ due   ↓ failed                  │
+ *   └── retryDelay ←──── applied ─────┘
+ * ```
  *
- * Invariants: at most one attempt runs at a time, and an aborted attempt has no effect. An attempt's start is recorded
- * before its function is called, except for the first attempt of a step that is not in the state yet. So the next leader knows whether
- * each later attempt has started, and counts none that never ran. Every attempt runs on a worker: this node or another. The worker of a
- * long-running attempt is recorded in the log, and the next leader waits for it there. For a step with a `queueKey` that record
- * comes before the function is called, so the next leader knows every attempt that counts towards the key's limit.
+ * A new leader assumes that a pending step without a result may have run, and counts an interrupted attempt. The task writes three kinds of
+ * record to tell it more:
+ * - The *start* of an attempt, before the function is called. Only a first attempt usually goes without, which saves a write.
+ * - A *not-started note*, for a step that has only waited. It is *withdrawn* when the step starts.
+ * - The *worker* of a long-running attempt, so that the next leader waits for it there. For a step with a `queueKey` this record comes
+ *   before the function is called, so the next leader knows every attempt that counts towards the key's limit.
+ *
+ * `#start` says what is known of the latest attempt, and `nextAttempt` decides from that how the next one starts. A parameter named `known`
+ * is the step's row in the state, if it has one.
+ *
+ * Invariants: at most one attempt runs at a time, and the result of an abandoned attempt is ignored.
  */
 
 import type { PendingOperation } from "../../machine/effects.ts";
@@ -103,7 +120,7 @@ const ENTERED_FROM: Readonly<Record<Exclude<TaskState, "abandoned">, readonly Ta
   proposed: ["running", "ready", "paused", "recordingStart", "pausingRun", "retryDelay"],
 };
 
-/** The leader's work on one step. */
+/** Brings one step to its outcome. {@link Task} documents the public members. */
 export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemptOwner {
   readonly slot: RunSlot;
   readonly term: number;
@@ -116,27 +133,27 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   #state: TaskState = "ready";
   /** The attempt in flight; null unless the task is running. */
   #attempt: StepAttempt | RemoteAttempt | null = null;
-  /** The step's placement; null if it can only run here. */
+  /** The step's claim on a worker; null if it needs none, because it runs on this node and no limit applies. */
   readonly placement: StepPlacement | null;
   #start: AttemptStart;
   attempts = 0;
-  /** Number of commands in flight that show that the step has not started. */
+  /** Number of uncommitted not-started notes and withdrawals. A drain must wait for them. */
   #notesInFlight = 0;
   #hasRows: boolean;
-  /** Duration of the latest attempt; 0 if unknown. */
+  /** Duration of the latest attempt, which is stored with its result; 0 if unknown. */
   #tookMs = 0;
-  /** True if the run had events between the call and the start of the latest attempt. */
+  /** True if the run had events between the step's call and its latest attempt's start. The outcome then says when it was called. */
   #hasStartedLate = false;
   /** Created on the first heartbeat; most steps have none. */
   #beats: Heartbeats | null = null;
-  /** Resolves when the last command of `#store` is committed, or never will be. */
+  /** Resolves when the last command of `#store` is committed, or never will be. `save` waits for it. */
   #stored: Promise<unknown> | undefined = undefined;
-  /** Created on the first failure. */
+  /** Decides whether and when to retry. Created on the first failure, because most steps have none. */
   #retries: StepRetries | null = null;
-  /** Created when the step is stopped. */
+  /** Decides how the step ends after a cancellation or its saga's failure; null until then. */
   #stop: StepStop | null = null;
   #lost: LostAttempt;
-  /** The error with which the step parks, until the state has it. */
+  /** The error with which the step parks, while that command is in flight. A stop in that time cannot read it from the state. */
   #parksWith: Failure | null = null;
 
   constructor(slot: RunSlot, operation: Operation, term: number, owner: TaskOwner) {
@@ -187,7 +204,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   get isOnlyQueued(): boolean {
     if (this.#state !== "ready" || this.placement?.isWaiting !== true) return false;
     if (this.#start === "recorded" || this.inFlightAt !== null) return false;
-    // Its total timeout has just expired.
+    // The timer of the total timeout has fired, so this task is about to fail the step and must not be evicted.
     if (this.#work.settings.totalTimeoutMs !== null && this.placement.timer === null) return false;
     return (this.slot.run.pending(this.operation.key)?.attempt ?? 0) >= this.attempts;
   }
@@ -195,7 +212,6 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   start(): void {
     if (this.#state === "paused") this.#become("ready");
     if (this.#state !== "ready") return;
-    // Most steps have no record in the state.
     const known = this.slot.run.pending(this.operation.key);
     if (this.#start === "lost" && this.attempts === 0) this.#reattach(known);
     if (this.operation.stoppedBy !== null || known?.progress?.isParked) this.stop();
@@ -211,7 +227,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       this.#stopWaiting(stop);
     };
     if (cancelledBy !== null && stop.limitWait(this.#work.settings.timeoutMs, expired)) {
-      // A worker learns of the cancellation from its own log.
+      // Only a local attempt is signalled here. A remote worker learns of the cancellation from its own log.
       if (attempt instanceof StepAttempt) attempt.step.signalAbort(cancelledBy);
     }
     const isWaiting = this.#isBeforeAttempt || this.#state === "retryDelay";
@@ -256,7 +272,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       const detached = attempt.tookMs < afterMs ? null : this.#outliveTerm();
       if (detached !== null) this.#recordWorker(detached);
     }
-    // The worker need not have answered: the step may be blocking its main thread.
+    // The worker is recorded even if it has not acknowledged the assignment, because the step may be blocking its main thread.
     else if (attempt.isMaybeThere && !attempt.isWorkerRecorded) {
       if (owner.scheduler.now() - attempt.assignedAt >= afterMs) this.#recordWorker(attempt);
     }
@@ -280,7 +296,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   proposalSettled(outcome: ProposalOutcome): void {
-    // If committed, the command comes back as an effect. Otherwise the term is over, and so is this task.
+    // A committed command reaches the run through apply. Any other outcome means that the term is over, and so is this task.
     if (outcome.type !== "committed") this.#becomeAbandoned();
     if (this.#attempt === null) this.#owner.attemptSettled(this);
   }
@@ -299,7 +315,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   beat(step: StepRun, details: Uint8Array | null): void {
-    // Ignore heartbeats of an aborted attempt.
+    // The function of an aborted attempt may still be running. Its heartbeats must not pass for those of the current attempt.
     const current = this.#attempt;
     if (!(current instanceof StepAttempt) || current.step !== step) return;
     if (details === null) current.beat();
@@ -319,7 +335,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     if (this.#attempt instanceof StepAttempt) this.#beats?.flush();
     const stored = this.#stored;
     await stored;
-    // The record of a start is followed by its withdrawal.
+    // If the awaited command recorded the start of a first attempt, that start can only be withdrawn now. So save again, as also when
+    // another command was proposed meanwhile.
     const isRecorded = isAboutToStart && this.#start === "recorded" && this.attempts === 1;
     if (!this.hasEnded && (isRecorded || stored !== this.#stored)) await this.save();
   }
@@ -365,7 +382,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     return this.#state === "ready" || this.#state === "paused";
   }
 
-  /** Awaits the attempt of an earlier task, if it is still running. */
+  /** If the state records a worker for an earlier task's attempt, waits for that attempt's result instead of starting another. */
   #reattach(known: PendingOperation | undefined): void {
     const longRunning = known === undefined ? null : reattach(known, this.#owner, this.placement);
     if (longRunning === null) return;
@@ -388,9 +405,11 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     else if (wait === "retryDelay") this.#become("retryDelay");
     else if (owner.gate.admit(this, wait, leftMs, known)) return true;
     else if (this.placement?.isWaiting && this.placement.queues.length > 0) {
-      // A drain would wait in vain for a recorded attempt: the steps ahead of it in the queue do not start.
+      // A drain waits for attempts whose start is recorded. This attempt is exempt, because it is queued behind steps that do not start
+      // during a drain.
       if (this.#start === "recorded") owner.attemptSettled(this);
-      // A missing start would prove nothing to the next leader, because the step may have got its key in a deployment.
+      // A step with a `queueKey` records every start, but still needs the note. The next leader cannot rely on a missing start, because the
+      // code of an earlier deployment may have run the step without a key.
       else if (this.placement.queueKey !== "") this.markNotStarted();
     }
     return false;
@@ -405,8 +424,10 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
         ? this.#becomeRunning(this.attempts)
         : this.#startKeyed(keyed, this.attempts, known);
     const next = nextAttempt(start, this.attempts, known, this.#work.settings.isAtMostOnce);
-    // A marker in newer code must find that the saga is being undone. And a note must be gone before the step starts, or a cancellation
-    // after a crash would find nothing to wait for.
+    // A first attempt usually runs without a record, but its start must be committed first for:
+    // - A step of a failed saga, such as a compensation. A marker added by newer code must see that the saga is being undone.
+    // - A step with a not-started note, if a cancellation would wait for it. Should a crash leave the note in place, the next leader would
+    //   end the step as never started, although it may have taken effect.
     const needsRecord = start === "none" ? operation.scope.saga?.isLeft : operation.outlivesCancel;
     if (next.type === "interrupted")
       this.#becomeProposed(interruption(operation, next.interruptions));
@@ -416,13 +437,13 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       this.#becomeRecordingStart(1, false);
     else if (keyed !== null) this.#startKeyed(keyed, 1, undefined);
     else {
-      // It does not wait for the commit, so that a held step starts before later ones.
+      // The attempt does not wait for the withdrawal's commit, because steps that were called later would overtake it.
       if (start === "markedNotStarted") this.#owner.propose(startWithdrawal(this), this, NO_OWNER);
       this.#becomeRunning(1);
     }
   }
 
-  /** Starts an attempt of a step with a key if the log has its worker. Otherwise records the worker, which records the start too. */
+  /** Starts an attempt of a step with a `queueKey` if the log has its worker. Otherwise records the worker, and with it the start. */
   #startKeyed(
     placement: StepPlacement,
     attempt: number,
@@ -436,7 +457,10 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     else this.#outliveTerm();
   }
 
-  /** Hands an attempt that the leader runs itself to its worker side. Returns null if it has none, or no other node can lead. */
+  /**
+   * Hands an attempt that the leader runs itself to this node's worker side (workflow/worker/), where it survives the term. Returns null if
+   * there is no such attempt, or no other node can lead.
+   */
   #outliveTerm(): RemoteAttempt | null {
     if (!(this.#attempt instanceof StepAttempt)) return null;
     const elapsedMs = this.#elapsedMs.bind(this);
@@ -447,7 +471,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     return (this.#attempt = detached);
   }
 
-  /** Proposes a command that a drain waits for. */
+  /** Proposes a not-started note or a withdrawal, and makes a drain wait for its commit. */
   #proposeNote(command: Command, settled: (outcome: ProposalOutcome) => void): void {
     this.#notesInFlight += 1;
     this.#owner.attemptStartRecorded(this);
@@ -457,7 +481,10 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     });
   }
 
-  /** True if the next leader would count an attempt that never ran. */
+  /**
+   * True if the next leader, without a not-started note, would count an attempt that never ran. An `atMostOnce` step needs no note, because
+   * all its starts are recorded.
+   */
   #needsNote(): boolean {
     if (this.#start !== "none" || this.#work.settings.isAtMostOnce) return false;
     return this.slot.run.pending(this.operation.key) === undefined;
@@ -470,7 +497,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     return this.#start === "recorded" ? this.attempts : made + 1;
   }
 
-  /** Ends a parked step that was cancelled, or whose saga has failed. Returns true if it does. */
+  /** Ends a parked step that was cancelled or whose saga has failed, so that the clean-up needs no operator. Returns true if it does. */
   #maybeEndParked(): boolean {
     const { operation } = this;
     if (operation.stoppedBy === null && !isInFailedSaga(operation)) return false;
@@ -492,7 +519,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     return true;
   }
 
-  /** Ends a cancelled step that has been waited for long enough. */
+  /** Ends a cancelled step that has not ended within its time limit. If an attempt may still be running, the outcome is "interrupted". */
   #stopWaiting(stop: StepStop): void {
     if (this.hasEnded) return;
     if (hasStarted(this, undefined, this) !== "no") this.#lost = "latest";
@@ -507,7 +534,10 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     if (this.placement !== null) this.#owner.workers.refused(this.placement, why);
     this.#start = isStartRecorded || isWorkerRecorded ? "recorded" : "none";
     if (this.#start === "none") this.attempts = 0;
-    // The next leader would take that worker's word that the attempt has not started, so no other gets it before the record is gone.
+    // The record of the worker must be withdrawn before another worker gets the attempt. Otherwise:
+    // 1. The log names worker A, which has refused the attempt, and worker B starts it.
+    // 2. The leader dies, and the next leader asks A, which may answer that the attempt has not started.
+    // 3. That leader treats the step as never run, although B has run it.
     if (isWorkerRecorded) return this.#becomeWithdrawing(workerRecord(this, 0));
     this.#become("ready");
     this.#startAgain();
@@ -530,7 +560,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     });
   }
 
-  /** Continues with nothing in flight. A drain must not end before the log shows that. */
+  /** Schedules another try after a refusal or a withdrawal. During a drain the note is proposed first, so that the drain waits for it. */
   #startAgain(): void {
     if (this.#owner.isDraining) this.markNotStarted();
     if (this.#notesInFlight === 0) this.#owner.attemptSettled(this);
@@ -610,14 +640,14 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     this.#becomeProposed(failedOutcome(this.operation, { attempts, cause }, this.#owner));
   }
 
-  /** Returns the time since the step was called or its run last resumed, in ms. */
+  /** Returns the time that counts towards the total timeout: since the step was called or its run last resumed, in ms. */
   #elapsedMs(): number {
     return Math.max(0, this.#owner.machineTimeNow() - this.operation.counted.since);
   }
 
   // ---- transitions
 
-  /** Checks the state that the task leaves. No attempt is in flight in a transition. */
+  /** Changes the state. Asserts that `ENTERED_FROM` allows the transition, and that no attempt is in flight. */
   #become(state: keyof typeof ENTERED_FROM): void {
     if (this.#attempt !== null || !ENTERED_FROM[state].includes(this.#state))
       throw new InvariantError(
@@ -626,7 +656,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     this.#state = state;
   }
 
-  /** Holds the step until the run resumes, and marks it as not started for a later leader. */
+  /** Frees the step's worker until the run resumes, and marks the step as not started for a later leader. */
   #becomePaused(): void {
     this.#become("paused");
     this.#owner.gate.leave(this);
@@ -661,7 +691,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     this.#becomeWithdrawing(startWithdrawal(this));
   }
 
-  /** Withdraws a record of an attempt that has not started. */
+  /** Proposes the withdrawal of a recorded start or worker. The step becomes ready again only after the commit. */
   #becomeWithdrawing(withdrawal: Command): void {
     this.#become("recordingStart");
     this.#proposeNote(withdrawal, (outcome) => {
@@ -705,9 +735,9 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     else attempt.start();
   }
 
-  /** Pauses the run because the attempts are exhausted. The next one starts when an operator resumes it. */
+  /** Pauses the run because the attempts are exhausted. The next attempt starts when an operator resumes the run. */
   #becomePausingRun(retry: Retry): void {
-    // A pause would hold up the clean-up.
+    // A stopped step fails instead, because the run's clean-up waits for it and would stay paused until an operator acted.
     if (this.#stop !== null) return this.#fail(retry.error, retry.attempt);
     this.#beats?.stop();
     this.#become("pausingRun");
@@ -729,11 +759,12 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const { key } = this.operation;
     const tookMs = this.#tookMs === 0 ? undefined : reportedDuration(this.#tookMs, this.#owner);
     const call = this.operation.facts;
-    // A fork must know that the step ran beside those events, not after them.
+    // A step that started late looks in the history as if it had been called after the events in between. A fork must know that it was
+    // parallel to them, or it could give a kept result to the wrong call. So the time of the call is stored, unless `call` tells already.
     const isLate =
       call === undefined && this.#hasStartedLate && this.#owner.knownLevel >= LEVELS.calledAt;
     const calledAtMs = isLate ? this.operation.calledAt : undefined;
-    // No spread, because this runs for every step.
+    // The command is built without spreading `refOf`, which saves an allocation for every step.
     const { workflowId } = run;
     const isOutcomeUnknown =
       outcome.type === "failure"

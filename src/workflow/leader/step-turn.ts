@@ -1,4 +1,7 @@
-/** A turn of a run that delivers no event and only calls step functions, in its second half. */
+/**
+ * A turn that delivers no event, and exists only to start steps, such as a retry that has become due. As in any turn, their functions are
+ * called once the microtasks have drained.
+ */
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunGuard } from "../execution/run-guard.ts";
 import type { TurnTaker } from "../execution/turn-queue.ts";
@@ -11,7 +14,7 @@ export interface StepTurnOptions {
   readonly work: () => void;
 }
 
-/** Runs the leader's work on one run outside the log's delivery, attributed to that run. */
+/** Runs the leader's work on one run in a turn, so that it does not interrupt apply, and unhandled rejections are attributed to the run. */
 export class StepTurn implements TurnTaker {
   readonly run: ActiveRun;
   readonly #options: StepTurnOptions;
@@ -34,7 +37,10 @@ export class StepTurn implements TurnTaker {
   }
 }
 
-/** Keys of the steps whose functions were called in the current turn. The array is reused: emptying it would free its memory. */
+/**
+ * Keys of the steps whose functions were called in the current turn, which the warning about an unhandled rejection names. `clear` only
+ * resets a count, because an emptied array would have to allocate again in every turn.
+ */
 export class CalledKeys {
   readonly #keys: string[] = [];
   #count = 0;

@@ -1,9 +1,10 @@
 /**
- * Isolates a step that crashes its process. Every step in flight at a crash counts an interruption, so those with several are suspects, and
- * start one at a time. Then a crash counts only against the step on trial.
+ * Isolates a step that crashes its process. A crash counts as an *interruption* of every step in flight, and a step fails after
+ * `MAXIMUM_INTERRUPTIONS` in a row, so one bad step would take innocent ones with it. Steps with several interruptions are therefore
+ * *suspects*, and start one at a time, each in its *trial*. A crash then does not count against the suspects that still wait.
  *
  * A trial ends with its attempt, or after a time that doubles with each interruption, so that a long step does not block the others. The
- * last attempt is on trial until it ends. Each trial without a crash lets one more suspect start at once, except for the last attempts.
+ * last attempt is on trial until it ends. Each trial without a crash lets one more suspect start at once, except from `ALONE_FROM` on.
  */
 import type { PendingOperation } from "../../machine/effects.ts";
 import { QueueMap } from "../../util/queue-map.ts";
@@ -18,14 +19,14 @@ const ALONE_FROM = 6;
 /** Length of a step's first trial, in ms. */
 const TRIAL_MS = 4000;
 
-/** The suspects of one group. */
+/** Queues the suspects, and starts their trials in arrival order. */
 export class SuspectSteps {
   readonly #options: Pick<DispatcherOptions, "scheduler" | "inTurn">;
   readonly #waiting = new QueueMap<Task, { task: Task; interruptions: number }>();
   readonly #trials = new Map<Task, TimerHandle | null>();
-  /** Number of trials that have ended in this term. */
+  /** Number of trials that have ended without a crash in this term. Each allows one more concurrent trial. */
   #passed = 0;
-  /** True if the latest trial may not be shared. */
+  /** True if the step of the latest trial has reached `ALONE_FROM`, so that no other trial may start beside it. */
   #isAlone = false;
 
   constructor(options: Pick<DispatcherOptions, "scheduler" | "inTurn">) {
@@ -39,7 +40,7 @@ export class SuspectSteps {
   /** Returns false if the step must wait for its trial; its `start` is called then. */
   mayStart(task: Task, known: PendingOperation): boolean {
     if (task.isOnTrial === true) return !this.isWaiting(task);
-    // The row counts an interruption when the start of the next attempt is recorded.
+    // The row counts an interruption only when the next attempt's start is recorded, so until then the latest is added here.
     const isUnrecorded = task.hasLostAttempt === true && !task.isStartRecorded;
     const interruptions = (known.progress?.interruptions ?? 0) + (isUnrecorded ? 1 : 0);
     if (interruptions < SUSPECT_FROM || interruptions >= MAXIMUM_INTERRUPTIONS) return true;
@@ -49,14 +50,13 @@ export class SuspectSteps {
     return false;
   }
 
-  /** Called when the step's attempt has ended, or will not start. */
+  /** Ends the step's trial, or its wait for one, because its attempt has ended or will not start. */
   leave(task: Task): void {
     task.isOnTrial = false;
     this.#waiting.delete(task);
     this.#endTrial(task);
   }
 
-  /** Called when the term ends. */
   clear(): void {
     this.#waiting.clear();
     for (const task of this.#trials.keys()) this.#endTrial(task);

@@ -1,9 +1,9 @@
 /**
  * A task brings one pending operation to its result, on the leader and within one term. See step-task.ts for steps and proposal-tasks.ts
- * for the other operations. This file has the interfaces, and helpers that build results.
+ * for the other operations. This file has the interfaces, and the helpers that check, copy and encode a result for its Checkpoint.
  *
- * Invariants: a result is proposed once per term, and an abandoned task has no effect. A task outlives the executor that created its
- * operation: after a replay it adopts the operation with the same key.
+ * Invariants: a result is proposed once, and only in the term in which it was computed. An abandoned task has no effect. A task outlives
+ * the executor that created its operation: after a replay it adopts the operation with the same key.
  */
 import {
   StepFailedError,
@@ -34,41 +34,44 @@ export interface TaskOptions {
   readonly owner: TaskOwner;
 }
 
-/** The leader's work on one operation. */
+/** The leader's work on one operation. Only the tasks of steps have the optional members. */
 export interface Task {
   readonly slot: RunSlot;
   readonly operation: Operation;
   readonly term: number;
-  /** True if it may have left rows in the state that only TimerCancelled removes. */
+  /** True if the task may have written rows, such as a timer or a heartbeat. They must be removed if the operation gets no outcome. */
   readonly hasRows: boolean;
   /** Number of the latest attempt that this task has started; 0 for none. */
   readonly attempts: number;
-  /** True if an attempt's start is committed and its function has not been called yet. */
+  /**
+   * True between the commit of an attempt's start and the call of its function. The next leader would count that attempt, so neither a
+   * pause nor a drain keeps it from running.
+   */
   readonly isStartRecorded: boolean;
-  /** True if nothing is in flight and the state has all that the next task needs. Checked for paused runs. */
+  /** True if nothing is in flight and the state has all that a later task needs. A paused run is evicted only if all its tasks are idle. */
   readonly isIdle: boolean;
-  /** True if it only waits for a worker or for queue capacity, and another task could take over. Only steps have it. */
+  /** True if the step only waits for a worker or a step queue, so that its run may be evicted to the backlog. */
   readonly isOnlyQueued?: boolean;
-  /** The outcome has been proposed, or the task was abandoned. Only steps have it. */
+  /** True once the outcome has been proposed, or the task was abandoned. */
   readonly hasEnded?: boolean;
-  /** The attempt in flight: on this node, or on the worker with that replica id. Only steps have it. */
+  /** The attempt in flight: on this node (with `progress`), or on the worker with that replica id. */
   readonly currentAttempt?:
     | { readonly progress: AttemptProgress }
     | { readonly replicaId: number; readonly isMaybeThere: boolean; readonly isDelivered: boolean }
     | null;
-  /** True if the result of the latest attempt was lost with its node or leader. Only steps have it. */
+  /** True if the result of the latest attempt was lost with its node or leader, so that the step may have taken effect. */
   readonly hasLostAttempt?: boolean;
-  /** Null if the step can only run here. Only steps have it. */
+  /** The step's claim on a worker; null if it needs none, because it runs on this node and no limit applies. */
   readonly placement?: StepPlacement | null;
-  /** True while it waits for its trial or has it. Only SuspectSteps changes it, and only steps have it. */
+  /** True while the step is suspected of crashing its process, and runs in isolation or waits for that. Only SuspectSteps changes it. */
   isOnTrial?: boolean;
-  /** True once the slow-step warning has been logged. */
+  /** True once SlowSteps has warned that the step runs for long without a timeout, so that it warns only once. */
   isKnownSlow: boolean;
-  /** Position in the list of attempts in flight; null if it is not in the list. Only SlowSteps changes it. */
+  /** Index in SlowSteps' list of attempts in flight, for removal without a search; null if not listed. Only SlowSteps changes it. */
   inFlightAt: number | null;
-  /** Starts the task, or continues from where an earlier leader stopped. */
+  /** Starts the task, or continues from where an earlier leader stopped. A step that has to wait gets another call when the wait ends. */
   start(): void;
-  /** Called when the retry delay has expired. */
+  /** Starts the next attempt if the task is waiting out a retry delay. Called when that delay has expired. */
   retryDue(): void;
   /** Called when the run resumes after a pause, or its steps are to be retried at once. */
   resumed(): void;
@@ -77,17 +80,17 @@ export interface Task {
    * an attempt that never ran.
    */
   markNotStarted(): void;
-  /** Lets an attempt that is at least this old outlive this term. Called periodically. Only steps have it. */
+  /** Records the worker of an attempt that is at least this old, so that the next leader waits for it. Called periodically. */
   maybeLongRunning?(afterMs: number): void;
-  /** Writes what the next leader needs to continue the attempt: its worker and its heartbeat. Resolves at the commit. Only steps have it. */
+  /** Writes what the next leader needs to continue the attempt: its worker and its heartbeat. Resolves at the commit. */
   save?(): Promise<void>;
-  /** Aborts an attempt that the leader runs itself, and records that. Only steps have it. */
+  /** Aborts an attempt that the leader runs itself, because the node is about to stop. It is recorded as a failure that does not count. */
   giveUp?(reason: Error): void;
-  /** Adopts the same operation as recreated by another executor. */
+  /** Switches to the operation that a replay has created under the same key, so that work in flight is not repeated. */
   adopt(operation: Operation): void;
-  /** Called when its step is stopped, or cancelled after that: see {@link Operation.stoppedBy}. Only steps have it. */
+  /** Brings a stopped step to its end (step-stop.ts). Called again if a step that its saga has stopped is then cancelled. */
   stop?(): void;
-  /** If the task is only queued, ends it and returns what the next task needs; otherwise returns null. Only steps have it. */
+  /** If `isOnlyQueued`, ends the task and returns what its successor needs after the run's hydration. Otherwise returns null. */
   evict?(): StepRemains | null;
   /** Stops the task. A running attempt is aborted and its result is discarded. */
   abandon(reason: Error): void;
@@ -96,13 +99,11 @@ export interface Task {
 /** The part of the dispatcher that tasks use. */
 export interface TaskOwner extends StepNode {
   readonly random: Random;
-  /** Chooses the workers for steps. */
   readonly workers: Workers;
   /** Decides when a step may start. */
   readonly gate: StepGate;
   /** Used to build calls to other runs. */
   readonly sends: SendOwner;
-  /** Logs failed attempts and steps. */
   readonly failures: FailureLog;
   /** True if all members support attempt durations and recorded workers in commands. */
   readonly hasMoreToReport: boolean;
@@ -111,15 +112,15 @@ export interface TaskOwner extends StepNode {
   readonly knownLevel: number;
   machineTimeNow(): number;
   propose(command: Command, task: Task, owner: ProposalOwner): void;
-  /** Returns the operation's record in the state, if any. */
+  /** Reads the operation's full row from the state, with its last failure and heartbeat; undefined if it has none. */
   recordOf(task: Task): OperationRecord | undefined;
-  /** Calls back in a macrotask that belongs to the run: steps are not run inside the log's delivery. */
+  /** Calls back in a later macrotask that is attributed to the run, so that no step function runs while entries are being applied. */
   inTurn(task: Task, work: () => void): void;
-  /** Called when the task proposes a command that a drain must wait for. */
+  /** Makes a drain wait for the task until `attemptSettled`. Called when it proposes a record of whether its step has started. */
   attemptStartRecorded(task: Task): void;
-  /** Called when an attempt starts. `isContinued`: an earlier leader has assigned it. */
+  /** Counts the attempt as in flight until `attemptSettled`. `isContinued`: an earlier leader has assigned it. */
   attemptStarted(task: Task, isContinued: boolean): void;
-  /** Called when the attempt's result is committed or no longer matters. */
+  /** Ends a drain's wait for the task, because the attempt's result is committed or no longer matters. */
   attemptSettled(task: Task): void;
 }
 
@@ -131,7 +132,8 @@ export function checkedOutcome(operation: Operation, outcome: Outcome): Outcome 
     operation.prepare({ payload, value: decodePayload(payload, operation.key) });
     return outcome;
   } catch (error) {
-    // The worker has decoded it. The run is blocked on this node when the result is committed.
+    // The value is valid, since its worker could decode it; only this node lacks a registered type. So the result is committed, and the run
+    // is then blocked on this node instead of failing.
     if (error instanceof TypeNotRegisteredError) return outcome;
     return { type: "failure", failure: failureOf(error) };
   }
@@ -150,7 +152,7 @@ export function stepOutcome(operation: Operation, value: unknown, limitBytes: nu
   }
 }
 
-/** The options of the result that is being encoded. All steps share the object, and only an error message needs the name. */
+/** The options for encoding a step's result. To save allocations, all steps share the object, and `field` is built only for an error. */
 const RESULT = {
   stepName: "",
   limitBytes: 0,
@@ -195,7 +197,7 @@ export function lateOutcome(
   return failedOutcome(operation, { attempts, cause }, owner);
 }
 
-/** Logs the permanent failure of a step. */
+/** Logs the permanent failure of a step, with the number of its attempts under all leaders. */
 export function reportFailure(
   task: Task,
   owner: TaskOwner,
@@ -211,7 +213,7 @@ function startedAttempts(task: Task, owner: TaskOwner): number {
   return Math.max(attempt, startedAttempt);
 }
 
-/** Returns the duration for a command. It is omitted below one millisecond, and while some member does not support it. */
+/** Returns an attempt's duration as a command stores it: omitted if it is 0, or while some member does not support the field. */
 export function reportedDuration(tookMs: number, owner: TaskOwner): number | undefined {
   return tookMs > 0 && owner.hasMoreToReport ? tookMs : undefined;
 }

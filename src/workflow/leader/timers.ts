@@ -1,10 +1,11 @@
 /**
- * The timers of one group: a heap ordered by deadline, and an alarm that wakes the leader when the earliest is due by the log clock. While
- * disarmed, no timers are kept.
+ * The timers of one group: a heap ordered by deadline, and one process timer, the *alarm*, that wakes the leader when the earliest is due.
+ * Deadlines are in machine time, which the *log clock* gives. A follower is *disarmed* and keeps no timers; a new leader reads them from
+ * the state.
  *
  * Process timers do not advance while the host is suspended, but the log clock jumps ahead when it resumes. So the log clock is checked
- * again before a distant timer is due, at the scheduler's `clockCheckMs`. Without that setting, such a timer is late by at most {@link
- * CHECK_SHARE} of its duration.
+ * again before a distant timer is due, at the scheduler's `clockCheckMs`. Without that setting, such a timer is late by at most
+ * `CHECK_SHARE` of its duration.
  */
 
 import type { ActiveRun, PendingOperation } from "../../machine/effects.ts";
@@ -14,11 +15,10 @@ import type { ProposalOwner } from "./proposals.ts";
 
 interface DueTimersOptions {
   readonly scheduler: Scheduler;
-  /** The log clock in ms. */
   readonly machineTimeNow: () => number;
   /** Returns false once the timer has fired or been replaced, its operation has settled, or its run has ended. */
   readonly isLive: (timer: Timer) => boolean;
-  /** Called when a timer is due. It is removed until it is added again. */
+  /** Called when a timer is due. The timer has left the heap, so it is reported only once unless it is added again. */
   readonly due: (timer: Timer) => void;
   /** @defaultValue no timings are recorded */
   readonly times?: GroupTimes | undefined;
@@ -32,17 +32,17 @@ const FIRING_MAX = 256;
 
 /** The log clock is checked again after this share of the remaining time. */
 const CHECK_SHARE = 1 / 16;
-/** Minimum interval between those checks, in ms. */
+/** Minimum interval between checks of the log clock, in ms. */
 const CHECK_INTERVAL_MIN_MS = 10_000;
 
-/** The timers of one group, while this node leads. */
+/** Keeps the alarm set for the earliest deadline, and reports the timers that are due. */
 export class DueTimers {
   readonly #options: DueTimersOptions;
   readonly #timers: TimerHeap;
   #isArmed = false;
   #alarm: TimerHandle | null = null;
   #alarmDeadline = 0;
-  /** Number of fired timers whose proposals have not settled. */
+  /** Number of fired timers whose proposals have not settled. At `FIRING_MAX`, further due timers wait. */
   #firing = 0;
 
   constructor(options: DueTimersOptions) {
@@ -50,7 +50,7 @@ export class DueTimers {
     this.#timers = new TimerHeap(options.isLive);
   }
 
-  /** Starts with these timers. */
+  /** Starts keeping timers, beginning with those that the state has. */
   arm(timers: Iterable<Timer>): void {
     this.#isArmed = true;
     this.#timers.clear();
@@ -71,11 +71,12 @@ export class DueTimers {
     this.#armFirst();
   }
 
-  /** Fires a due timer. `propose` returns false if the owner will never be called. */
+  /** Fires a due timer through `propose`, which returns false if it has proposed nothing, so that no outcome will follow. */
   fire(timer: Timer, propose: (owner: ProposalOwner) => boolean): void {
     const isProposed = propose({
       proposalSettled: (outcome) => {
-        // If the state machine found that the timer fired too early, it is armed again.
+        // Apply ignores a timer that fired before its deadline in machine time. Such a timer is still live, and only then is it added
+        // again.
         if (outcome.type === "committed") this.addAgain(timer);
         if (this.#firing === FIRING_MAX) this.#armFirst();
         this.#firing -= 1;
@@ -96,7 +97,7 @@ export class DueTimers {
     this.#armFor(deadline, RETRY_MS);
   }
 
-  /** Called when a timer is no longer live. */
+  /** Counts a timer that is no longer live, so that the heap knows when to compact itself. */
   removed(): void {
     if (this.#isArmed) this.#timers.removed();
   }
@@ -145,7 +146,6 @@ export class DueTimers {
   };
 }
 
-/** An operation that waits for a time. */
 interface TimedOperation extends PendingOperation {
   /** Machine time in ms. */
   readonly deadline: number;
@@ -155,7 +155,7 @@ interface TimedOperation extends PendingOperation {
 export interface Timer {
   readonly run: ActiveRun;
   readonly operation: TimedOperation;
-  /** Tie-breaker for equal deadlines, set on timers taken from a heap. @defaultValue after all others */
+  /** Tie-breaker for equal deadlines. A timer taken from the heap has it, to regain its position if added again. @defaultValue last */
   readonly order?: number | undefined;
 }
 
@@ -168,7 +168,7 @@ export function timedOperation(
   return operation !== undefined && isTimed(operation) ? operation : undefined;
 }
 
-/** Returns true if the operation has a deadline. */
+/** True for the row of a timer or a retry delay. */
 export function isTimed(operation: PendingOperation): operation is TimedOperation {
   return operation.deadline !== null;
 }
@@ -186,11 +186,11 @@ export class TimerHeap {
   readonly #isLive: (timer: Timer) => boolean;
   #deadlines = new Float64Array(CAPACITY_MIN);
   #orders = new Float64Array(CAPACITY_MIN);
-  /** Number of timers ever added. */
+  /** Number of timers ever added, which gives each its `order`. */
   #added = 0;
   readonly #runs: ActiveRun[] = [];
   readonly #operations: TimedOperation[] = [];
-  /** Approximate number of removed timers still in the heap. */
+  /** Approximate number of removed timers still in the heap. The heap is rebuilt when they are the majority, to free their memory. */
   #dead = 0;
 
   /** `isLive` returns false once a timer has fired or been replaced, or its operation has settled. */
@@ -198,7 +198,6 @@ export class TimerHeap {
     this.#isLive = isLive;
   }
 
-  /** Adds a live timer. */
   add({ run, operation, order = (this.#added += 1) }: Timer): void {
     const { deadline } = operation;
     let at = this.#runs.length;
@@ -214,7 +213,6 @@ export class TimerHeap {
     this.#put(at, { run, operation, order });
   }
 
-  /** Notes that a timer of this heap is no longer live. */
   removed(): void {
     this.#dead += 1;
     if (this.#dead > DEAD_MIN && this.#dead > this.#runs.length / 2) this.#rebuild();
@@ -238,7 +236,6 @@ export class TimerHeap {
     return first;
   }
 
-  /** Removes all timers. */
   clear(): void {
     this.#deadlines = new Float64Array(CAPACITY_MIN);
     this.#orders = new Float64Array(CAPACITY_MIN);

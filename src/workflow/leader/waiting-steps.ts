@@ -3,8 +3,10 @@
  * runs are served round-robin, so that a run with thousands of steps does not delay the others. Within a run, steps go in call order. Every
  * tenth start goes to the longest-waiting step regardless of priority, so none starves.
  *
- * Steps with a `queueKey` are in that order within their key, and the keys take turns. A key that is at its limit is skipped until it is
- * released, so that finding the next step takes the same time however many keys wait.
+ * Steps with the same *requirements* (`runOn` and step queues) share a *wait queue*, so only its first step needs to be tried.
+ *
+ * A *key* here is a step's `queueKey`. The order above applies within each key, and the keys take turns. A key that is at its limit is
+ * skipped until it is *released*, so that finding the next step takes the same time however many keys wait.
  */
 import type { StepQueue } from "../../api/queue.ts";
 import type { NotStartedReason } from "../../model/commands/step-messages.ts";
@@ -19,30 +21,30 @@ import type { StepWorker } from "./workers.ts";
 /** The part of a task that is used while its step waits. */
 export interface WaitingTask extends Pick<Task, "slot" | "start"> {
   readonly operation: { readonly key: string };
-  /** @defaultValue false */
+  /** True if the attempt's start is in the log, so that it needs a worker even if its run is paused. @defaultValue false */
   readonly isStartRecorded?: boolean;
 }
 
 /** The placement of one step: the worker of its next attempt, or its wait for one. */
 export class StepPlacement {
-  /** Replaced when the run is evicted, and again when it is hydrated. */
+  /** The task to start when the wait ends. While the run is evicted, it is a stand-in that hydrates the run (backlog.ts). */
   task: WaitingTask;
   readonly runOn: RunOn;
   readonly queues: readonly StepQueue[];
-  /** "" for a step without a key. */
+  /** The key whose `perKey` limits apply to the step, such as a customer id; "" for none. */
   readonly queueKey: string;
   readonly priority: number;
-  /** Sequence number in call order. */
+  /** Sequence number in call order, across runs. It decides between steps of equal priority in different wait queues. */
   readonly number: number;
-  /** The workflow's name and the step's; empty unless it runs on `auto`. */
+  /** The workflow's name and the step's, under which `BusyTimes` measures the step. Empty unless `runOn` is "auto". */
   name = "";
-  /** The assigned worker, or null. */
+  /** The worker whose capacity the step has taken; null while it waits, and between attempts. */
   worker: StepWorker | null = null;
   /** True while it waits for a worker or for queue capacity. */
   isWaiting = false;
   /** Ends the wait at the step's total timeout; null if it has none or is not waiting. */
   timer: TimerHandle | null = null;
-  /** Workers that refused the step, with their reasons. */
+  /** Workers that have refused the step, with their reasons, so that others are tried first; null if none has. */
   refusedBy: Map<StepWorker, NotStartedReason> | null = null;
 
   constructor(
@@ -67,7 +69,7 @@ export class StepPlacement {
     return this.worker === null || this.worker.isHere ? null : (this.worker as RemoteWorker);
   }
 
-  /** Describes what the step waits for; null if it is not waiting. */
+  /** Describes what the step waits for, for the error of its total timeout; null if it is not waiting. */
   get waitsFor(): string | null {
     if (!this.isWaiting) return null;
     const { runOn, queues } = this;
@@ -77,7 +79,7 @@ export class StepPlacement {
     return needs.join(" and ");
   }
 
-  /** Key of its wait queue. Steps with the same requirements share a queue. */
+  /** Identifies the step's wait queue by encoding its requirements. */
   get waitKey(): string {
     const { runOn, queues } = this;
     const worker = typeof runOn === "string" ? runOn : `label:${runOn.label}`;
@@ -91,9 +93,9 @@ const OLDEST_EVERY = 10;
 
 /** Orders items by priority. Within a priority their owners take turns. */
 class Turns<T extends { readonly priority: number; readonly turnOwner: object }> {
-  /** By priority and owner. Most owners have one item, which needs no array. */
+  /** The items by priority, then by owner in the order of their turns. Most owners have one item, which is stored without an array. */
   readonly #levels = new Map<number, QueueMap<object, T | T[]>>();
-  /** In arrival order. */
+  /** All items in arrival order, to find the one that has waited longest. */
   readonly #all = new QueueMap<T, T>();
   #highest = -Infinity;
 
@@ -122,7 +124,7 @@ class Turns<T extends { readonly priority: number; readonly turnOwner: object }>
     this.#highest = Math.max(this.#highest, item.priority);
   }
 
-  /** Removes an item and moves its owner to the back. */
+  /** Removes an item and moves its owner to the back, which makes the owners take turns. */
   remove(item: T): void {
     const level = this.#levels.get(item.priority);
     const items = level?.get(item.turnOwner);
@@ -143,7 +145,7 @@ class Turns<T extends { readonly priority: number; readonly turnOwner: object }>
 /** The waiting steps of one key, or those without a key. */
 class KeySteps extends Turns<StepPlacement> {
   readonly turnOwner: object = this;
-  /** The highest priority of its steps. */
+  /** The highest priority among the key's steps, with which the key competes against other keys. */
   priority = 0;
   starts = 0;
 }
@@ -151,11 +153,11 @@ class KeySteps extends Turns<StepPlacement> {
 /** Waiting steps with the same requirements. Either all have a key, or none has. */
 export class WaitingStepQueue {
   readonly byKey: Map<string, KeySteps> = new Map();
-  /** The keys that are not skipped. */
+  /** The keys that take turns. A key at its limit is missing here until `release`, but stays in `byKey`. */
   readonly keys: Turns<KeySteps> = new Turns();
-  /** Number of all starts when it last had one, or was created. */
+  /** The total number of starts when this queue last started a step, or was created. `isBefore` prefers the queue served longest ago. */
   servedAt: number;
-  /** Monotonic time since which no node has had the required label; null if one has it. */
+  /** Monotonic time since which no node has had the label that `runOn` requires, to delay the warning; null if a node has it. */
   hopelessSince: number | null = null;
   isWarned = false;
 
@@ -181,7 +183,7 @@ export class WaitingStepQueue {
   }
 }
 
-/** The result of offering a step for assignment. `keyFull`: the steps of other keys may still start. */
+/** The result of trying to assign a step. `keyFull`: only its key is at a limit. `full`: no step of its wait queue can start. */
 export type Offer = "assigned" | "keyFull" | "full";
 
 /** The next key of a wait queue, and its next step. */
@@ -191,7 +193,7 @@ interface Candidate {
   readonly placement: StepPlacement;
 }
 
-/** All waiting steps of one group. */
+/** All wait queues, and the choice of the next step among them. */
 export class WaitingSteps implements Iterable<WaitingStepQueue> {
   readonly #queued = new Map<string, WaitingStepQueue>();
   #starts = 0;
@@ -204,7 +206,7 @@ export class WaitingSteps implements Iterable<WaitingStepQueue> {
     return this.#queued.values();
   }
 
-  /** Whether other steps with the same requirements are waiting. */
+  /** True if steps with the same requirements are waiting, which a new step must not overtake. */
   hasOthers({ waitKey }: StepPlacement): boolean {
     return this.#queued.has(waitKey);
   }
@@ -227,7 +229,7 @@ export class WaitingSteps implements Iterable<WaitingStepQueue> {
     if (waiting?.byKey.size === 0) this.#queued.delete(waitKey);
   }
 
-  /** Called when a key may have capacity again. */
+  /** Lets a skipped key take turns again in all wait queues, because it may have capacity. */
   release(key: string): void {
     for (const waiting of this.#queued.values()) waiting.release(key);
   }
@@ -242,7 +244,7 @@ export class WaitingSteps implements Iterable<WaitingStepQueue> {
     for (let next = this.#first(blocked); next !== null; next = this.#first(blocked)) {
       const { waiting, steps, placement } = next;
       const result = offer(placement);
-      // The steps after it in its queue have the same requirements.
+      // After "full" the whole wait queue is skipped, because its other steps have the same requirements.
       if (result === "full") blocked.add(waiting);
       else if (placement.queueKey !== "") waiting.keys.remove(steps);
       if (result !== "assigned") continue;
@@ -259,7 +261,8 @@ export class WaitingSteps implements Iterable<WaitingStepQueue> {
     let first: Candidate | null = null;
     for (const waiting of this.#queued.values()) {
       const steps = blocked.has(waiting) ? undefined : waiting.keys.next(isOldest);
-      // A key counts its own starts: of two keys that alternate, one would never have a tenth start.
+      // Within a key, the oldest step's turn comes by the key's own count of starts. By the total count, one of two alternating keys would
+      // get every tenth start, and the other's oldest step could starve.
       const placement = steps?.next(
         waiting.byKey.has("") ? isOldest : isTurnOfOldest(steps.starts),
       );
@@ -275,7 +278,10 @@ function isTurnOfOldest(starts: number): boolean {
   return starts % OLDEST_EVERY === OLDEST_EVERY - 1;
 }
 
-/** Compares the candidates of two wait queues. In call order, a step with a key would wait for the whole backlog of the other queue. */
+/**
+ * Compares the candidates of two wait queues: by priority, then in call order. If either has a key, the queues take turns instead, because
+ * in call order a new key's step would wait for every older step of the other queue.
+ */
 function isBefore(one: Candidate, other: Candidate, isOldest: boolean): boolean {
   if (!isOldest && one.steps.priority !== other.steps.priority)
     return one.steps.priority > other.steps.priority;

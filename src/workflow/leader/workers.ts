@@ -1,9 +1,12 @@
 /**
  * Chooses a worker for each attempt of a step: the leader itself while its load is low, otherwise the least loaded node. Also enforces the
- * limits of step queues across all workers, and orders the steps that wait.
+ * limits of step queues across all workers, and orders the steps that wait. A *key* here is a step's `queueKey`.
  *
- * Invariants: everything here is derived from the attempts that the leader started in its term and from what the workers report, apart
- * from the rates of keys. A step without a worker, or without capacity in one of its queues, waits in `WaitingSteps`.
+ * The leader assigns attempts and proposes their results (ADR 10). A node's *worker side* (workflow/worker/) calls the function, enforces
+ * the timeouts, and decides on retries, because that needs the original error object.
+ *
+ * Invariants: everything here is derived from the attempts that the leader started in its term and from what the workers report, apart from
+ * the rates of keys. A step without a worker, or without capacity in one of its queues, waits in `WaitingSteps`.
  */
 
 import type { ActiveRun } from "../../machine/effects.ts";
@@ -24,17 +27,16 @@ import { StepQueues } from "./step-queues.ts";
 import type { Task } from "./task.ts";
 import { type Offer, StepPlacement, type WaitingStepQueue, WaitingSteps } from "./waiting-steps.ts";
 
-/** A node's settings as a worker. */
+/** The options of a node that decide which steps it runs, and how many. */
 export interface WorkerSettings {
   readonly nodeId: string;
   /** Maximum number of concurrent attempts; Infinity for no limit. */
   readonly stepConcurrency: number;
   readonly labels: readonly string[];
-  /** Where to run steps that may run anywhere. */
+  /** Replaces a step's `runOn: "any"` while this node leads. */
   readonly stepPlacement: "any" | "auto" | "others";
 }
 
-/** The dispatcher's options that are used here. */
 type WorkersOptions = Pick<
   DispatcherOptions,
   | "log"
@@ -61,7 +63,7 @@ const WARN_MS = 5000;
 /** Maximum number of warnings about steps without a key. A program may have a queue for each customer. */
 const KEY_WARNINGS_MAX = 100;
 
-/** The workers of one group. */
+/** Grants placements: a step takes the capacity of a worker and of its queues with `acquire`, and returns it with `leave`. */
 export class Workers {
   readonly busyTimes: BusyTimes;
   readonly #options: WorkersOptions;
@@ -71,14 +73,14 @@ export class Workers {
   /** This node's worker side, for attempts that outlive the term. It is addressed like a remote worker. Null until needed. */
   #own: RemoteWorker | null = null;
   readonly #queued = new WaitingSteps();
-  /** Steps that all their workers have refused. They are offered again shortly. */
+  /** Refused steps that found no other worker. They wait for `REOFFER_MS`, so that they are not offered and refused in a tight loop. */
   readonly #deferred = new Set<StepPlacement>();
   readonly #queues = new StepQueues();
-  /** Null outside of a term. */
+  /** Enforces the `perKey` limits. Each term rebuilds it from the state; null outside of a term. */
   #keys: StepKeys | null = null;
-  /** Steps that hold capacity in a queue. */
+  /** Steps that have taken capacity in a step queue. Only `queuedSteps` needs them, to describe the queues. */
   readonly #inQueues = new ChurnSet<StepPlacement>();
-  /** The workflows and queues for which a step without a key has been reported. */
+  /** The pairs of workflow and queue that `#maybeWarnOfKey` has warned about, so that it does so only once. */
   readonly #warned = new Set<string>();
   readonly #inherited: InheritedSteps;
   readonly #isUnbounded: boolean;
@@ -110,7 +112,7 @@ export class Workers {
     this.#isUnbounded = steps === null && self.stepConcurrency === Infinity;
   }
 
-  /** Called when this node starts to lead in `term`, with the active runs. */
+  /** Starts assigning steps. The active `runs` show which attempts of earlier leaders still use capacity. */
   startTerm(term: number, runs: Iterable<ActiveRun>): void {
     this.#term = term;
     this.#keys = new StepKeys(this.#options, term);
@@ -146,7 +148,7 @@ export class Workers {
     this.#rateTimer = null;
   }
 
-  /** Called when the membership may have changed. */
+  /** Adds a worker for each new member, and treats the attempts on removed members as lost. */
   membersChanged(): void {
     const { steps, self } = this.#options;
     if (this.#term === null || steps === null) return;
@@ -172,13 +174,16 @@ export class Workers {
     return [...this.#others.values()].filter(({ count }) => count > 0).map(({ nodeId }) => nodeId);
   }
 
-  /** Called when a replica's node is gone. */
+  /** Treats the attempts on a node that is gone as lost, and polls for its return. */
   lost(replicaId: number): void {
     this.#others.get(replicaId)?.lose();
     this.#scheduleCheck();
   }
 
-  /** Handles a worker's reports on its attempts. Without reports it signs off; returns true if it must ask again. */
+  /**
+   * Handles a worker's reports on its attempts. With an empty list, a draining worker asks whether it may stop. Returns true if it must
+   * stay and ask again.
+   */
   reported({ replicaId, reports }: StepReports): boolean {
     if (reports.length === 0) return this.#others.get(replicaId)?.signingOff() === true;
     const worker = this.#others.get(replicaId) ?? this.#own;
@@ -188,7 +193,7 @@ export class Workers {
     return false;
   }
 
-  /** True if a draining worker votes, and the voters that stay are no majority. */
+  /** True if this draining worker is a voter, and nothing could be committed once it and the other draining workers have stopped. */
   isNeededForMajority(replicaId: number): boolean {
     const voters = this.#options.steps?.voters() ?? [];
     const asking = this.#others.get(replicaId);
@@ -198,7 +203,7 @@ export class Workers {
       ({ nodeId, isConnected }) => isConnected && !draining.some((one) => one.nodeId === nodeId),
     );
     if (2 * staying.length > voters.length) return false;
-    // One of them may have restarted since its last response.
+    // Another worker that was draining may have restarted since, and would count as staying. A request refreshes its status.
     for (const worker of draining) if (worker !== asking) worker.sendAssignments();
     return true;
   }
@@ -207,7 +212,7 @@ export class Workers {
   placementOf(task: Task, work: StepWork): StepPlacement | null {
     const { runOn, queues, queueKey, priority } = work.settings;
     if (this.#isUnbounded && typeof runOn === "string" && queues.length === 0) return null;
-    // A schedule must keep time while the steps of its runs use all capacity.
+    // A schedule's own steps bypass all limits, so that it stays on time even when the runs that it has started use all capacity.
     if (task.slot.run.workflowName === SCHEDULE_WORKFLOW) return null;
     if (queues.length > 0 && queueKey === "") this.#maybeWarnOfKey(task, work);
     const { stepPlacement } = this.#options.self;
@@ -225,7 +230,7 @@ export class Workers {
     return placement;
   }
 
-  /** False if this node's settings and the step's show that it never waits for a worker or for queue capacity. */
+  /** True if a limit or the step's `runOn` could make it wait. It reads only settings, so a follower can ask too. */
   mayWait(run: ActiveRun, { runOn, queues }: StepSettings): boolean {
     if (run.workflowName === SCHEDULE_WORKFLOW) return false;
     const isAnywhere = runOn === "any" || runOn === "auto";
@@ -236,7 +241,7 @@ export class Workers {
   acquire(placement: StepPlacement, leftMs: number | null): boolean {
     if (placement.worker !== null) return true;
     if (placement.isWaiting) {
-      // The timeout had not quite expired by the log clock.
+      // The wait's timer may fire just before the total timeout has expired in machine time. It is set again for the remainder.
       this.#setWaitTimeout(placement, leftMs);
       return false;
     }
@@ -250,14 +255,17 @@ export class Workers {
       this.#offerAgain();
     } else {
       this.#queued.add(placement);
-      // The steps ahead of it may only wait for their own keys.
+      // The steps ahead may be waiting only for the limits of their own keys, so a step with another key may be able to start at once.
       if (placement.queueKey !== "") this.#assignWaiting();
       this.#scheduleCheck();
     }
     return false;
   }
 
-  /** Assigns the step to the worker that the log records, regardless of capacity. Returns false if there is no such node. */
+  /**
+   * Assigns the step to the worker that the log records, regardless of capacity, because the attempt is already running there. Returns
+   * false if there is no such node.
+   */
   resumeAt(placement: StepPlacement, replicaId: number): boolean {
     const { steps } = this.#options;
     if (this.#term === null || steps === null) return false;
@@ -268,7 +276,7 @@ export class Workers {
     return true;
   }
 
-  /** Returns the replica id of a step's worker; 0 if no other node can lead. */
+  /** Returns the replica id to record as a step's worker; 0 if there is no other node, so that no other leader could wait for it. */
   replicaIdOf({ remoteWorker }: StepPlacement): number {
     if (remoteWorker !== null) return remoteWorker.replicaId;
     return this.#others.size === 0 ? 0 : (this.#options.steps?.replicaId() ?? 0);
@@ -286,7 +294,7 @@ export class Workers {
     return worker;
   }
 
-  /** Releases the placement when the attempt or the step has ended. */
+  /** Ends the step's wait, or passes its capacity on to the waiting steps. Called when the attempt or the step has ended. */
   leave(placement: StepPlacement | null, isAbandoned = false): void {
     if (placement === null) return;
     if (placement.runOn === "auto") this.busyTimes.end(placement, isAbandoned);
@@ -302,12 +310,13 @@ export class Workers {
   refused(placement: StepPlacement, why: NotStartedReason): void {
     const { worker } = placement;
     if (worker === null) return;
-    // A worker that was only too busy stays eligible, because there may be no other that can run the step.
+    // A worker that was only too busy ("late") stays eligible if `runOn` restricts the step, because no other may be able to run it.
     if (why !== "late" || placement.runOn === "any" || placement.runOn === "auto") {
       placement.refusedBy ??= new Map();
       placement.refusedBy.set(worker, why);
     }
-    // The step keeps its capacity in its queues. Otherwise it would wait again, and count towards a rate twice.
+    // A step with queues moves straight to another worker if one is free. If it left its queues, it would wait again and count towards a
+    // rate twice.
     const next = placement.queues.length === 0 ? null : this.#choose(placement);
     if (next === null) return this.#release(placement);
     worker.count -= 1;
@@ -324,7 +333,7 @@ export class Workers {
         worker.hasLabel(runOn.label) && refusedBy?.get(worker) !== "unable";
       const others = [...this.#others.values()];
       const open = others.filter(({ isOpen }) => isOpen);
-      // A worker that is busy computing has not told this leader its labels yet.
+      // A worker that has not answered yet, perhaps because a step blocks its thread, may have the label.
       if (![this.#local, ...open].some(isAble) && !others.some(({ isUnknown }) => isUnknown))
         return "label";
     }
@@ -332,7 +341,9 @@ export class Workers {
     return this.#queues.hasCapacity(queues, this.#options.scheduler.now()) ? "worker" : "queue";
   }
 
-  /** Yields the steps that wait or hold capacity in a queue. Each stands for `count` steps with the same queues and key. */
+  /**
+   * Yields the steps that wait or have capacity in a queue, for `describe()`. Each stands for `count` steps with the same queues and key.
+   */
   *queuedSteps(): Iterable<[step: StepPlacement, count: number]> {
     for (const step of [...this.#inQueues, ...this.#deferred]) yield [step, 1];
     for (const { byKey } of this.#queued)
@@ -422,7 +433,10 @@ export class Workers {
     return "assigned";
   }
 
-  /** Checks the waiting steps again when a rate allows the next start. Runs wait for this timer, so it is not housekeeping. */
+  /**
+   * Offers the waiting steps again at `time`, when a rate allows the next start. It does not use the `housekeeping` scheduler, which is
+   * only for work that no run waits for.
+   */
   #assignAt(time: number): void {
     const { scheduler } = this.#options;
     const leftMs = Math.max(0, time - scheduler.now());
@@ -461,7 +475,7 @@ export class Workers {
       const labelled = [local, ...others].filter((worker) => worker.hasLabel(runOn.label));
       return leastBusy(labelled.filter(mayTake));
     }
-    // A worker that has not answered yet may be able to run the step, and a busy one will be.
+    // With "others", the leader runs the step only as a last resort. So the step waits for a worker that is full or has not answered yet.
     const isAble = (worker: RemoteWorker): boolean =>
       worker.isUnknown ||
       (worker.isOpen && !worker.isPaused && refusedBy?.get(worker) !== "unable");
@@ -489,7 +503,8 @@ export class Workers {
 
   /** Assigns free capacity to waiting steps. */
   #assignWaiting(): void {
-    // The task of a paused run holds its step, which must not count towards a rate.
+    // A step of a paused run leaves the wait queue as if assigned, but gets no worker, and its task then pauses. A real assignment would
+    // use up a start of its queue's rate.
     const isPaused = ({ task }: StepPlacement): boolean =>
       task.slot.isPaused && task.isStartRecorded !== true;
     const offer = (one: StepPlacement): Offer => (isPaused(one) ? "assigned" : this.#offer(one));
@@ -503,12 +518,11 @@ export class Workers {
     if (!this.#queued.isEmpty) this.#assignAt(this.#keys?.dueAt ?? Infinity);
   }
 
-  /** Polls the workers and checks the waiting steps. */
   #check(): void {
     const polled = [...this.#others.values()].filter((worker) => worker.poll());
     const now = this.#options.scheduler.now();
     for (const waiting of this.#queued) this.#maybeWarn(waiting, now);
-    // Some capacity returns just because time has passed.
+    // Some capacity returns without any event, such as that of a worker whose pause after a late start has expired.
     this.#assignWaiting();
     if (polled.length > 0 || !this.#queued.isEmpty) this.#scheduleCheck();
   }
@@ -563,14 +577,13 @@ export interface StepWorker {
   readonly isHere: boolean;
   /** Number of attempts assigned to it that have not ended. */
   count: number;
-  /** Its load, for comparison with other workers. */
+  /** The number by which the least busy worker is chosen: its attempts, less `LOCAL_STEPS` for the leader. */
   readonly load: number;
-  /** Whether it can take one more attempt. */
   readonly hasCapacity: boolean;
   hasLabel(label: string): boolean;
 }
 
-/** The leader runs this many attempts itself before it assigns any to other nodes. Up to here a step costs no message. */
+/** The leader runs this many attempts itself before it assigns any to other nodes, because a local attempt costs no network messages. */
 const LOCAL_STEPS = 16;
 
 /** Returns the least loaded worker that has capacity, or null. */
