@@ -17,7 +17,7 @@ import type { ChildRecord } from "../../model/commands/run-links.ts";
 import { childCancelId } from "../execution/context/send-ids.ts";
 import type { RunExecutor } from "../execution/executor.ts";
 import type { CopiedChild, Operation, SendOwner } from "../execution/operation.ts";
-import type { DispatcherOptions } from "./dispatcher.ts";
+import type { ActiveRunSource, DispatcherOptions } from "./dispatcher.ts";
 import type { RunEndsOwner } from "./run-ends.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { refOf } from "./task.ts";
@@ -167,10 +167,6 @@ export class ChildAdoptions {
 
 // ---- cancelling children
 
-interface Runs {
-  activeRun(workflowId: string): ActiveRun | undefined;
-}
-
 /**
  * Returns the Cancel commands for the children of a run's cancelled scopes. Each new leader repeats this for every child without a cancel
  * request. The request id is derived from the operation, so a duplicate has no effect.
@@ -178,7 +174,7 @@ interface Runs {
 export function* childCancels(
   { run, runId }: RunSlot,
   { operations }: RunExecutor,
-  runs: Runs,
+  runs: ActiveRunSource,
 ): Iterable<Command> {
   for (const [key, child] of openCancelled(run, operations.cancelledChildren ?? [], runs)) {
     yield {
@@ -197,7 +193,7 @@ export function* childCancels(
 export function areChildCancelsRequested(
   { run }: RunSlot,
   { operations }: RunExecutor,
-  runs: Runs,
+  runs: ActiveRunSource,
 ): boolean {
   if (operations.cancelledChildren === null) return true;
   for (const _child of openCancelled(run, operations.cancelledChildren, runs)) return false;
@@ -207,7 +203,7 @@ export function areChildCancelsRequested(
 function* openCancelled(
   run: ActiveRun,
   keys: Iterable<string>,
-  runs: Runs,
+  runs: ActiveRunSource,
 ): Iterable<[string, ChildRecord]> {
   for (const key of keys) {
     const child = run.pending(key)?.child;

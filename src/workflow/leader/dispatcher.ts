@@ -410,9 +410,9 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     const mayEnd = !(this.gate.isClusterHeld && endWaits(slot));
     if (mayEnd && this.#ends.maybeEnd(slot, executor)) term.waitsFor = "ending";
     else {
-      const verdicts = pendingDecisions(executor);
-      term.waitsFor = verdicts === null ? null : "decision";
-      if (verdicts !== null) for (const verdict of verdicts) this.#task(slot, verdict, null);
+      const decisions = pendingDecisions(executor);
+      term.waitsFor = decisions === null ? null : "decision";
+      if (decisions !== null) for (const decision of decisions) this.#task(slot, decision, null);
     }
     const { queue } = term;
     if (queue !== null && term.waitsFor === null) {

@@ -8,6 +8,7 @@
 import { OUTSIDE_SHARE } from "../../model/base/limits.ts";
 import { decodeCommand } from "../../model/commands/command.ts";
 import type { Proposal } from "../../model/state/replicated-log.ts";
+import { invariant } from "../../util/assert.ts";
 
 /** Size from which a command is large, in bytes. */
 export const LARGE_BYTES: number = 256 * 1024;
@@ -62,6 +63,7 @@ export class LargeProposals<Request extends Pick<Proposal, "command" | "source">
 
   /** Makes room for the next large command when the log has committed or dropped one. */
   settled({ command }: Request): void {
+    invariant(this.#submittedBytes >= command.length, "an unsubmitted large command has settled");
     this.#submittedBytes -= command.length;
     this.#advance();
     if (this.#submittedBytes === 0) this.workflows.clear();
@@ -79,9 +81,11 @@ export class LargeProposals<Request extends Pick<Proposal, "command" | "source">
   #advance(): void {
     for (const [workflowId, queue] of this.#waiting) {
       if (this.#submittedBytes >= this.#bytesMax * WINDOW_SHARE) break;
-      // A queue always begins with a large command. The small ones up to the next large one have waited only for it, so they go along.
+      const firstBytes = queue[0]?.command.length ?? 0;
+      invariant(firstBytes >= LARGE_BYTES, "a small command waits behind no large one");
+      // The small commands up to the next large one have waited only for the first, so they are submitted with it.
       const end = queue.findIndex(({ command }, at) => at > 0 && command.length >= LARGE_BYTES);
-      this.#submittedBytes += queue[0]?.command.length ?? 0;
+      this.#submittedBytes += firstBytes;
       this.#waiting.delete(workflowId);
       if (end > 0) this.#waiting.set(workflowId, queue.splice(end));
       for (const request of queue) {

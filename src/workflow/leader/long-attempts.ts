@@ -96,12 +96,8 @@ export interface OwnAttempt {
   readonly term: number;
 }
 
-interface MaybeLongRunning {
-  readonly owner: TaskOwner;
-  readonly work: StepWork;
+interface MaybeLongRunning extends Pick<NewAttempt, "owner" | "work" | "elapsedMs"> {
   readonly placement: StepPlacement | null;
-  /** See {@link NewAttempt.elapsedMs}. */
-  readonly elapsedMs: () => number;
 }
 
 /** Hands an attempt to this node's worker side, so that it can outlive this term. Returns null if no other node can lead. */

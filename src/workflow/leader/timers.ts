@@ -9,6 +9,7 @@
  */
 
 import type { ActiveRun, PendingOperation } from "../../machine/effects.ts";
+import { invariant } from "../../util/assert.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
 import type { ProposalOwner } from "./proposals.ts";
@@ -73,6 +74,7 @@ export class DueTimers {
 
   /** Fires a due timer through `propose`, which returns false if it has proposed nothing, so that no outcome will follow. */
   fire(timer: Timer, propose: (owner: ProposalOwner) => boolean): void {
+    invariant(this.#firing < FIRING_MAX, "a timer fires although the maximum is in flight");
     const isProposed = propose({
       proposalSettled: (outcome) => {
         // Apply ignores a timer that fired before its deadline in machine time. Such a timer is still live, and only then is it added
