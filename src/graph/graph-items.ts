@@ -21,7 +21,7 @@ export interface Item {
   until: number | null;
   /** The error message if it failed permanently; otherwise null. */
   error: string | null;
-  /** True while it waits again, because `canStart` no longer held when its step started. */
+  /** True while the item waits again, because `canStart` no longer allowed it when its step started. */
   wasPutBack?: boolean;
   /** The idempotency keys that a retry uses again. Set when a graph that keeps dead letters starts it. */
   keys?: NodeKeys;

@@ -3,7 +3,7 @@
  * next. One built-in workflow runs them all.
  *
  * Cluster nodes may have registered different graph nodes. All must replay a history the same way, so a run never depends on what is
- * registered locally. Every member creates the steps, and the leader holds them until it has the graph node and `canStart` allows it.
+ * registered locally. Every member creates the steps, and the leader defers them until it has the graph node and `canStart` allows it.
  */
 import {
   type AnyWorkflow,

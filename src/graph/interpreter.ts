@@ -428,7 +428,7 @@ export class Interpreter {
     this.#advance();
   }
 
-  /** Records in the history that `canStart` of a registered node holds, by a step that the leader holds until then. */
+  /** Records in the history that `canStart` lets a registered node start, by a step that the leader defers until then. */
   #gate(item: Item, abortSignal?: AbortSignal): Promise<void> {
     const { nodeName, config } = item.next;
     item.state = "gated";
@@ -456,7 +456,7 @@ export class Interpreter {
     return this.#ctx.scope("canStart", wait, { abortSignal });
   }
 
-  /** Returns a registered node. If this cluster member is missing it, the held steps are checked again at the next registration. */
+  /** Returns a registered node. If this cluster member is missing it, the deferred steps are checked again at the next registration. */
   #registered(graphNode: string): AnyGraphNode | undefined {
     const node = this.#plan.registered?.get(graphNode);
     if (node !== undefined) return node;
@@ -748,7 +748,7 @@ export class Interpreter {
       if (children !== item.children) item.children = children;
       this.#noteDeadLetters();
       if (this.#support.isInPause && this.#support.rules.defersHeldRetries) {
-        // The event of the timer follows the held ones.
+        // Messages that the pause has deferred may discard this node. So it waits for a timer, whose event comes after theirs.
         item.state = "delayed";
         item.until = this.#ctx.now() + 1;
         void this.#delay(item, item.until);

@@ -19,7 +19,7 @@ export interface NextItem {
   readonly delayMs?: number;
   readonly priority?: number;
   readonly idempotencyKey?: string;
-  /** True if a separate step records that `canStart` holds, because not all cluster nodes may have a registered node's function. */
+  /** True if a separate step records that `canStart` allows the start, because not all members may have a registered node's function. */
   readonly isGated?: true;
 }
 
@@ -32,7 +32,7 @@ export interface Outcome {
   readonly written?: ReadonlyArray<readonly [key: string, value: unknown]>;
   readonly next?: readonly NextItem[];
   readonly data?: unknown;
-  /** True if the node did not run, because `canStart` no longer held when its step started. */
+  /** True if the node did not run, because `canStart` no longer allowed it when its step started. */
   readonly waits?: true;
   /** Set if the result of a node with a compensation is invalid or cannot be stored. The node fails with this. */
   readonly refused?: Failure;

@@ -88,7 +88,10 @@ async function setUp(
   }
 }
 
-/** Waits for the run of a deleted schedule. In a hold, its step or start would keep it open until the release, so it is terminated. */
+/**
+ * Waits for the run of a deleted schedule to end. A held cluster runs no steps and dispatches no starts, so the run could stay active until
+ * the release; there it is terminated instead.
+ */
 async function endDeleted(client: ScheduleClient, workflowId: string): Promise<void> {
   const { runNumber, isHeld } = await client.getRun(workflowId).describe();
   const run = client.getRun(scheduleWorkflow, workflowId, { runNumber });

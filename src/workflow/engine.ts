@@ -62,12 +62,11 @@ const CHANGED_CODE_FIX =
   "if the code has changed, guard the change with ctx.isPatched, or restore the code and register the change as a new version; " +
   "or terminate the run; in development, start with an empty data directory";
 
-/** The runs of one group on this node. */
+/** Connects the cache, the executors, the dispatcher and the worker side, and is the apply loop's entry point to all of them. */
 export class WorkflowEngine implements ExecutorOwner {
   /** Runs steps for leaders on other nodes; null when there are no other nodes. */
   readonly assigned: AssignedSteps | null;
   readonly settings: EngineSettings;
-  /** Status of runs on this node. */
   readonly runStatus: RunStatusReader;
   readonly progress: ProgressWatch;
   readonly awaitedRuns: AwaitedRuns;
@@ -81,7 +80,10 @@ export class WorkflowEngine implements ExecutorOwner {
   readonly #slots: RunSlots;
   readonly #effects: AppliedEffects;
   readonly #stopWatching: () => void;
-  /** Suspect runs of a replaced state. The new state may show that they have ended. */
+  /**
+   * Runs that the guard suspected of crashing or hanging the process when a snapshot replaced the state. No effect reports an end that the
+   * snapshot covers, so `load` clears the suspicion of those that are no longer active.
+   */
   #formerSuspects: RunName[] = [];
   #stopped = false;
 
@@ -115,7 +117,7 @@ export class WorkflowEngine implements ExecutorOwner {
       historyLimits: settings.historyLimits,
       slotOf: ({ run, operation }) => {
         const slot = this.#slots.wake(run);
-        // A retry is due and needs the run's function, which may have been evicted.
+        // The dispatcher asks for the slot when a timer is due. Only a retry's timer needs the run loaded, to call the step's function.
         if (slot !== undefined && operation.attempt > 0) this.#cachedRuns.hydrateSoon(slot);
         return slot;
       },
@@ -156,7 +158,8 @@ export class WorkflowEngine implements ExecutorOwner {
 
   /** Loads the active runs from the state. Called at startup and after the state is replaced, before the first effect. */
   load(): void {
-    // Oldest first. A suspended run has nothing to do until its next event.
+    // Suspended runs are skipped, because they have nothing to do until their next event. One that the guard suspects of a crash is not, so
+    // that it shows as blocked.
     for (const run of this.#slots.loaded()) {
       if (isRecordedAsSuspended(run) && this.#guard.suspicionOf(run) === null) continue;
       this.#cachedRuns.hydrateSoon(this.#slots.add(run), "backlog");
@@ -168,7 +171,7 @@ export class WorkflowEngine implements ExecutorOwner {
     this.assigned?.loaded();
   }
 
-  /** Drops all runs and returns them. Called when the state is replaced. */
+  /** Drops all slots and executors, because a snapshot has replaced the state. Returns the runs that were active in the old state. */
   clear(): readonly ActiveRun[] {
     const { slots, runs } = this.#slots.clear();
     this.assigned?.clear();
@@ -178,7 +181,6 @@ export class WorkflowEngine implements ExecutorOwner {
     return runs;
   }
 
-  /** Number of cached runs. */
   get cachedRunCount(): number {
     return this.#cachedRuns.size;
   }
@@ -199,14 +201,17 @@ export class WorkflowEngine implements ExecutorOwner {
     return queryRun(run, { slots: this.#slots, cachedRuns: this.#cachedRuns, question });
   }
 
-  /** Resolves when the macrotask belongs to no run. */
+  /**
+   * Resolves outside of any run's turn. Await it before passing a query's answer on, because the caller's code would otherwise continue in
+   * the turn's macrotask, and its unhandled rejections would be attributed to the run.
+   */
   afterTurn(): Promise<void> {
     return this.#turns.afterTurn();
   }
 
   /**
-   * Retries a run that is blocked on this node. Returns true if it has steps that can be retried at once, which takes a command in the
-   * log.
+   * Replays a run if it is blocked on this node. Returns true if the run also has parked or retrying steps, which this method cannot
+   * start: the caller must propose a command for that.
    */
   retry(run: RunName): boolean {
     const slot = this.#slots.get(run);
@@ -220,7 +225,7 @@ export class WorkflowEngine implements ExecutorOwner {
    * no record of a step during its first attempt, and none after its checkpoint.
    */
   awaitsStep(run: ActiveRun, key: string): boolean {
-    // A stopping node has dropped its tasks, but the next leader may still wait for the step.
+    // A stopping node has dropped its tasks and cannot tell. It answers yes, because the next leader may still wait for the step.
     if (this.#stopped) return true;
     const task = this.#slots.get(run)?.tasks.get(key);
     return task === undefined ? run.pending(key) !== undefined : task.hasEnded !== true;
@@ -262,7 +267,7 @@ export class WorkflowEngine implements ExecutorOwner {
     }
   }
 
-  /** Handles the effects of an applied batch. */
+  /** Handles the effects of an applied batch. The resulting turns are scheduled together, because that takes fewer macrotasks. */
   applied(effects: readonly Effect[]): void {
     if (this.#stopped) return;
     this.#turns.collect();
@@ -273,17 +278,17 @@ export class WorkflowEngine implements ExecutorOwner {
     }
   }
 
-  /** Called when the node of a replica is gone, or has been unresponsive for too long. */
+  /** Gives up on a worker that is gone or has been unresponsive for too long, so that its steps can run elsewhere. */
   nodeLost(replicaId: number): void {
     this.#dispatcher.workers.lost(replicaId);
   }
 
-  /** Handles a worker's reports on the steps assigned to it. Returns true if the worker may not stop yet. */
+  /** Handles a worker's reports on its attempts. A draining worker sends an empty list to ask whether it may stop; true means not yet. */
   reported(reports: StepReports): boolean {
     return this.#dispatcher.reported(reports);
   }
 
-  /** Called when this node leads in `term` and has applied everything before the term's first entry. */
+  /** Starts dispatching. Called when this node leads in `term` and has applied all that earlier leaders committed. */
   leads(term: number, isClusterHeld: boolean): void {
     if (this.#stopped) return;
     this.#cachedRuns.queueBacklog(this.#slots.values(), isClusterHeld);
@@ -292,7 +297,8 @@ export class WorkflowEngine implements ExecutorOwner {
       const { executor } = slot;
       slot.progress.elected(slot.run);
       if (executor === null) continue;
-      // The answer to the marker is now for this node to decide and record.
+      // As a follower, this node guessed the answer to a marker and waited for the leader's record. None has come, so it replays the run to
+      // decide and record the answer itself.
       if (executor.patches?.isGuessing) this.#cachedRuns.replay(slot, executor);
       else if (!executor.call.throws?.maybeBlock())
         this.#stepTurn(slot, () => this.#dispatcher.maybeDispatch(slot, executor));
@@ -316,7 +322,7 @@ export class WorkflowEngine implements ExecutorOwner {
     this.#cachedRuns.replayNext();
   }
 
-  /** Called when this node stops leading. */
+  /** Abandons the leader's tasks. The executors stay, because a follower executes the functions too. */
   lostLeadership(): void {
     this.#dispatcher.end(this.#slots.values());
     this.progress.clear();
@@ -324,7 +330,8 @@ export class WorkflowEngine implements ExecutorOwner {
       const { executor } = slot;
       if (executor === null) continue;
       slot.progress.becomeFollowing();
-      // The next leader may answer the marker differently.
+      // This node answered a marker as the leader, but the answer is not recorded, and the next leader may give the other one. So the
+      // function, which has already taken its branch, is replayed.
       if (executor.patches?.hasUnrecorded) this.#cachedRuns.replay(slot, executor);
     }
   }
@@ -340,14 +347,20 @@ export class WorkflowEngine implements ExecutorOwner {
     this.#dispatcher.drain(this.#slots.values(), drained);
   }
 
-  /** Aborts the attempts that run on this node, and records that as their end. Called during a drain. */
+  /**
+   * Aborts the attempts on this node before it closes or leaves, and records them as failures that use no retry. Does nothing while some
+   * member's release does not know such failures.
+   */
   giveUpSteps(reason: Error): void {
     if (this.#dispatcher.knownLevel < LEVELS.givenUpAttempts) return;
     this.assigned?.giveUp(reason);
     this.#dispatcher.giveUpSteps(reason);
   }
 
-  /** Resolves when what the next leader needs to know of the steps in flight is committed, or is with the leader. */
+  /**
+   * Saves the latest heartbeats and the workers of the attempts in flight, so that the steps can continue after this node has stopped.
+   * Resolves when they are committed or, on a worker, when the leader has them.
+   */
   async saveSteps(): Promise<void> {
     await this.assigned?.saveHeartbeats();
     await this.#dispatcher.saveSteps();
@@ -382,7 +395,7 @@ export class WorkflowEngine implements ExecutorOwner {
   drained(executor: RunExecutor, work: TurnWork): void {
     const slot = this.#slots.get(executor.run);
     if (slot === undefined) return;
-    // Step functions may take long, so the guard does not watch them.
+    // End the guard's watch for endless turns before the dispatcher calls step functions, because those are allowed to take long.
     this.#guard.turnEnded();
     this.#cachedRuns.active(slot);
     this.progress.turnCount += 1;
@@ -391,7 +404,7 @@ export class WorkflowEngine implements ExecutorOwner {
     if (executor.pause.hasResumed) slot.resumeFromPause();
     this.assigned?.turned(slot, work);
     this.#cachedRuns.maybeReplay(slot, executor);
-    // A run that is being replayed settles only when its new executor has caught up.
+    // This comes after `maybeReplay`, so that if the executor was just dropped, queries and workers keep waiting for the new one.
     this.#settled(slot);
   }
 
@@ -431,7 +444,9 @@ export class WorkflowEngine implements ExecutorOwner {
   decidePatch({ run, consumedThrough }: RunExecutor, key: string): boolean | null {
     const slot = this.#slots.get(run);
     if (slot === undefined || this.#dispatcher.term === null) return null;
-    // An earlier leader that accepted a value which is too large here has left events or rows, unless nothing depends on its answer.
+    // If an earlier leader may have got past this point without recording the marker, it may have started the old branch, so this leader
+    // does not decide. The exception is the engine's own marker for a value that is too large (`REFUSAL_PREFIX`): a leader that accepted
+    // the value has left events or rows that show it, or else nothing depends on its answer.
     const isPast = consumedThrough < slot.progress.maybeDispatchedThrough;
     return isPast && !key.startsWith(REFUSAL_PREFIX) ? null : !isInOldBranch(slot, key);
   }
@@ -513,10 +528,12 @@ export class WorkflowEngine implements ExecutorOwner {
     this.#turns.enqueue(new StepTurn(slot, options));
   }
 
-  /** Notifies waiters that the function has caught up, or cannot. */
+  /** Called when a function has caught up with its events, or cannot. Notifies the queries and workers that wait for that. */
   #settled(slot: RunSlot): void {
     if (slot.evictedSteps !== null && slot.isSettled()) {
-      // Steps that wait for the record of a marker keep their places.
+      // Steps that waited for a worker while the run was evicted have new tasks by now, so placements that are left over are given up. But
+      // no task is created while the leader waits for a marker's record, so the placements then stay, or the steps would lose their
+      // positions.
       const isDeciding = slot.executor?.isIdle && slot.term.waitsFor === "decision";
       if (!isDeciding || slot.isPaused) this.#dispatcher.backlog.remove(slot);
     }

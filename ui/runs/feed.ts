@@ -1,5 +1,5 @@
 /**
- * One run list query, with the pages loaded so far. Rows are updated in place. New runs can be held back, so that the rows in view do not
+ * One run list query, with the pages loaded so far. Rows are updated in place. New runs can be deferred, so that the rows in view do not
  * move.
  */
 import { type Signal, signal } from "@preact/signals";
@@ -25,7 +25,7 @@ export function rowKey({
 /** The rows of one query, newest first. */
 export class Feed {
   readonly rows: Signal<readonly RunRow[]> = signal([]);
-  /** Number of new runs that are held back. */
+  /** Number of new runs that are deferred. */
   readonly held: Signal<number> = signal(0);
   /** True if all pages are loaded. */
   readonly isComplete: Signal<boolean> = signal(false);

@@ -33,7 +33,7 @@ type Answer = "keep" | "repeat" | "from";
 /** Requests a preview, and again when the request or the user's answer changes. Null requests nothing. */
 export function useForkPreview(request: PreviewRequest | null): ForkPreview {
   const { path = "", body, run = null, forkFrom } = request ?? {};
-  // An answer holds for one run, or for the runs of one dialog.
+  // An answer applies to one run, or to the runs of one dialog.
   const given = useSignal<{ readonly path: string; readonly answer: Answer } | null>(null);
   const answer = given.value?.path === path ? given.value.answer : undefined;
   const chosen = answer === "from" ? { from: forkFrom } : { afterFailure: answer };

@@ -51,7 +51,7 @@ export const rows: ReadonlySignal<readonly RunRow[]> = computed(() => {
   return first === null ? found : [first, ...found.filter((row) => rowKey(row) !== rowKey(first))];
 });
 
-/** Number of new runs that are held back. */
+/** Number of new runs that are deferred. */
 export const heldRuns = computed(() => feeds.value.reduce((sum, feed) => sum + feed.held.value, 0));
 
 /** True if older runs may match too. Searching them is slow, so the user has to request it. */
@@ -148,7 +148,7 @@ function watchCount(search: Params, count: typeof countTabs): () => void {
   };
 }
 
-/** Shows the runs that were held back. */
+/** Shows the runs that were deferred. */
 export function showHeld(): void {
   isAtTop.value = true;
   void refresh(null);

@@ -19,7 +19,7 @@ import type { RunSlot } from "../leader/run-slot.ts";
 import type { AssignedSteps } from "../worker/assigned-steps.ts";
 
 export interface AppliedEffectsOptions {
-  /** Null when there are no other nodes. */
+  /** This node's worker side, which aborts the attempts that an effect makes obsolete. Null when there are no other nodes. */
   readonly assigned: AssignedSteps | null;
   readonly slots: RunSlots;
   readonly dispatcher: Dispatcher;
@@ -28,7 +28,7 @@ export interface AppliedEffectsOptions {
   readonly logger: Logger;
 }
 
-/** Handles the effects of one group. */
+/** Brings the engine's memory up to date with the state. A whole batch is applied first, so a run may be ahead of its effect. */
 export class AppliedEffects {
   readonly #assigned: AssignedSteps | null;
   readonly #slots: RunSlots;
@@ -49,7 +49,7 @@ export class AppliedEffects {
   /** Handles one effect. Effects must come in log order. */
   handle(effect: Effect): void {
     if ("runs" in effect) {
-      // These runs have ended, so the engine has nothing of them in memory.
+      // These effects are about ended runs, which have no slot or task, so only the listener needs to know.
       for (const run of effect.runs) this.#listener.endedRunChanged?.(run);
       return;
     }
@@ -80,7 +80,8 @@ export class AppliedEffects {
         return;
       case "timerSet":
         this.#dispatcher.timerSet(run, effect);
-        // The function of a follower may have thrown before the leader got here.
+        // The timer shows how far the leader's function got. If the function on this node threw before that point, its code has diverged,
+        // so the run is blocked. A suspension (`runParked`) is the same kind of evidence.
         this.#slots.get(run)?.executor?.call.throws?.maybeBlock();
         return;
       case "timerRemoved":
@@ -110,7 +111,7 @@ export class AppliedEffects {
 
   #started(run: ActiveRun, event: RunEvent): void {
     if (isRecordedAsSuspended(run)) {
-      // It waits in a queue and need not be in memory.
+      // A run that starts suspended waits in a queue. It gets no slot until it is admitted, so that long queues need little memory.
       this.#listener.runStarted(run);
       return;
     }
@@ -139,7 +140,8 @@ export class AppliedEffects {
     if (command.type === "StepAttemptFailed") {
       this.#assigned?.attemptEnded(run, command.key, command.attempt);
     }
-    // Do not hydrate a suspended run that is paused, or that a later command of the same batch has ended.
+    // A new event normally ends a suspension. If the run is still suspended, it defers its events, as in a pause, so loading it would be
+    // useless. Nor is a slot created if a later command of the same batch has ended the run.
     const slot = isRecordedAsSuspended(run) ? this.#slots.get(run) : this.#slots.wake(run);
     if (slot !== undefined) {
       if (isOutcome(command)) this.#dispatcher.settled(slot, command.key);
@@ -154,7 +156,10 @@ export class AppliedEffects {
     this.#listener.eventAppended(run, event);
   }
 
-  /** Hydrates the run. The start of an attempt is not a history event, so the run may be suspended, but the next leader needs it in memory. */
+  /**
+   * Wakes a run whose step has started an attempt. That start is neither an event nor a timer, so nothing else would wake the run on a
+   * follower, and if that node became the leader it would never recover the attempt.
+   */
   #attemptStarted(run: ActiveRun): void {
     const slot = this.#slots.wake(run);
     if (slot !== undefined) this.#cachedRuns.hydrateSoon(slot);
@@ -177,13 +182,13 @@ export class AppliedEffects {
   }
 }
 
-/** Returns true if the run's function could, but has not yet, consumed the events through this seq. */
+/** Returns true if the run's function on this node has yet to consume some event through this seq. A blocked function never will. */
 function isBehind({ executor, progress }: RunSlot, through: number): boolean {
   if (executor === null) return progress.seenThrough < through;
   return executor.state !== "blocked" && (executor.consumedThrough < through || executor.isInTurn);
 }
 
-/** Returns the seq of a fork's first event that is not a copy. */
+/** Returns the seq of a fork's first event that is not a copy. `copiedThrough` is 0 for a fork that starts over and copies nothing. */
 function firstOwn({ copiedThrough }: ForkOrigin): number {
   return copiedThrough === 0 ? 0 : copiedThrough + 1;
 }
@@ -202,7 +207,10 @@ const OUTCOMES: ReadonlySet<string> = new Set<Command["type"]>([
   "Sent",
 ]);
 
-/** Returns null unless the command records a failed attempt of a step. */
+/**
+ * Returns the failed attempt that a command records, for the listener; otherwise null. An attempt that a closing node aborted (`isGivenUp`)
+ * is left out, because the step did nothing wrong and is retried at once.
+ */
 function failedStep(command: Command): StepFailed | null {
   if (command.type === "StepAttemptFailed") {
     const { key, failure, retryDelayMs, parking } = command;

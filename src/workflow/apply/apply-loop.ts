@@ -1,15 +1,20 @@
 /**
- * ApplyLoop runs one group's state machine on this node: it loads the state, applies committed batches, passes their effects to the
- * engine, and hands the changes to the log to be saved.
+ * ApplyLoop runs the state machine on this node: it loads the state, applies committed batches, passes their effects to the engine, and
+ * hands the changed rows to the log to be saved. `SavePace`, below, decides when.
  *
- * Changes are saved when there are enough of them, after a delay, or when the log asks. Until then a row that changes again, or is created
- * and deleted, costs only memory. While one save is in flight the next one grows.
+ * Crash recovery. A crash loses the changes since the last save, but their entries are in the journal, and each flush has recorded how far
+ * the process had applied (`notifiedIndex`). At the next start:
+ * 1. `loadState` restores the machine from the saved rows.
+ * 2. `open` applies the entries through `notifiedIndex` again. It discards their effects, so that no listener is notified twice.
+ * 3. The engine replays the active runs of the resulting state, and gets the effects of all later entries.
  *
- * Invariants: batches are applied in order, each once, and acknowledged once per delivered burst. Each save has all changes since the
- * previous one. Nothing is dispatched before the first entry of this node's term is applied. An error in `apply` changes nothing and stops
- * the node. Batches that were applied and reported before a restart, but not saved, are applied again before any effect is passed on.
- * After a snapshot has replaced the state, no change to the former state is saved, and later events wait until a new machine has loaded
- * it.
+ * Snapshots. When a snapshot replaces the state, the overlay and all executors are dropped. Later log events wait until a new machine has
+ * loaded that state, and the active runs are then replayed. This node never applies the entries that the snapshot covers, so listeners miss
+ * their effects (docs/reference/runs.md#missed-and-repeated-events).
+ *
+ * Invariants: batches are applied in order, each once, and acknowledged once per call of `onEvents`. Each save has all changes since the
+ * previous one, and none to a state that a snapshot has replaced. A new leader dispatches nothing before the first entry of its term is
+ * applied, because an earlier entry may contain a step's result. An error in `apply` changes nothing and stops the node.
  */
 
 import {
@@ -65,14 +70,14 @@ import type { Proposals } from "../leader/proposals.ts";
 /** Receives the effects of applied batches, and changes of leadership and state. */
 export interface StateListener {
   applied(effects: readonly Effect[]): void;
-  /** The log has reported the leader of a term, and `leaderReplicaId` is updated. */
+  /** The log has reported who leads in `term`; 0 means that no leader is known. `ApplyLoop.leaderReplicaId` already has the value. */
   leaderKnown(leader: { term: number; leaderReplicaId: number }): void;
-  /** This node leads in `term` and has applied everything before its first entry. */
+  /** This node leads in `term` and has applied all that earlier leaders committed, so it may dispatch. */
   leads(term: number): void;
   lostLeadership(): void;
   /** A snapshot has replaced the state, so everything derived from it in memory is stale. This node does not lead. */
   stateReplaced(): void;
-  /** The active runs of the new state are loaded. Called before the next effect. */
+  /** The state of a snapshot is loaded. Called before the next effect, so that the engine can first load the active runs. */
   stateLoaded(): void;
   /** Like `stateLoaded`, for the first load after startup. */
   opened(): void;
@@ -80,20 +85,19 @@ export interface StateListener {
 
 interface ApplyLoopOptions {
   readonly log: ReplicatedLog;
-  /** Already restored from disk, before the stream opens. */
+  /** The caller must have restored it with `loadState`, because the log delivers only the entries after the saved state. */
   readonly machine: Machine;
   readonly overlay: Overlay;
   readonly proposals: Proposals;
   readonly listener: StateListener;
-  /** Times the delay before a save. */
   readonly scheduler: Scheduler;
   /** Longest delay before a save, in ms. @defaultValue 100 */
   readonly saveWaitMs?: number | undefined;
-  /** Called when an installed state is unreadable or inconsistent: the node has to stop. */
+  /** Called when the state of a snapshot is unreadable or inconsistent: the node has to stop. */
   readonly onFatal: (error: unknown) => void;
 }
 
-/** Waits for an index to be applied. */
+/** A pending call of `appliedThrough`. */
 interface AppliedWaiter {
   readonly index: number;
   readonly resolve: () => void;
@@ -105,7 +109,7 @@ const NOTHING: {
   readonly results: readonly CommandResult[];
 } = { changes: { keys: [], values: [], tails: [] }, effects: [], results: [] };
 
-/** The state of one group. */
+/** Consumes the log's events in order. Calls use it to find the leader, and to wait until the state is recent enough to read. */
 export class ApplyLoop implements LogSink {
   readonly overlay: Overlay;
   /** False until this process has learned of a leader. The other nodes may still be starting, so calls do not fail early meanwhile. */
@@ -116,19 +120,20 @@ export class ApplyLoop implements LogSink {
   readonly #listener: StateListener;
   readonly #tasks: TaskGroup;
   #machine: Machine;
+  /** Changes when a snapshot replaces the state. Saves and acknowledgements carry it, so that the log can ignore stale ones. */
   #generation: number;
   #appliedIndex: number;
-  /** Events that wait until an installed state is loaded; null when none is being loaded. */
+  /** Log events that wait while a snapshot's state is loaded, because no machine can apply them yet; null at other times. */
   #waiting: LogEvent[] | null = null;
-  /** Batches through this index were applied and reported before the restart. */
+  /** Listeners got the effects through this index before the restart, so those are not passed on again. */
   readonly #openThrough: number;
-  /** Called when those batches are applied again; null afterwards. */
+  /** Resolves `open`. Null once `#openThrough` is applied; effects are passed on only from then. */
   #onOpened: (() => void) | null = () => {};
   /** Term this node leads in, whether or not its first entry is applied. */
   #term: number | null = null;
-  /** First entry of that term while it is not applied. */
+  /** Index of the first entry of `#term`, for which dispatching waits. Null once it is applied, and on a follower. */
   #firstIndex: number | null = null;
-  /** Batches through this index were acknowledged to the log. */
+  /** The applied index that the log was last told, kept so that it is told only of progress. */
   #answeredIndex: number;
   readonly #pace: SavePace;
   #appliedWaiters: AppliedWaiter[] = [];
@@ -156,7 +161,7 @@ export class ApplyLoop implements LogSink {
     this.#generation = generation;
   }
 
-  /** Opens the stream. Resolves when what was committed before is applied. */
+  /** Subscribes to the log's events. Resolves when the state has caught up to where it was before the restart. */
   open(): Promise<void> {
     const opened = new Promise<void>((resolve) => {
       this.#onOpened = resolve;
@@ -166,22 +171,22 @@ export class ApplyLoop implements LogSink {
     return opened;
   }
 
-  /** Abandons a state that is being loaded, and waits for the load to end. Idempotent. */
+  /** Hands the remaining changes to the log. If a snapshot is being loaded, waits for that and discards the result. Idempotent. */
   async close(): Promise<void> {
     this.#waiting = null;
     this.#onOpened?.();
     this.#pace.end();
-    // A failure may close it during a batch that was not acknowledged to the log. That batch is applied again at the next start.
+    // The indexes differ if a failure closes the loop in the middle of `onEvents`. The log has not been told of those batches, so they are
+    // not saved; the next start applies them again.
     if (this.#appliedIndex === this.#answeredIndex) this.#maybeSave();
     await this.#tasks.close();
   }
 
-  /** The state machine. It is replaced when a snapshot is installed. */
+  /** A snapshot replaces the machine, so callers must not keep it across an `await`. */
   get machine(): Machine {
     return this.#machine;
   }
 
-  /** Everything through this index is applied. */
   get appliedIndex(): number {
     return this.#appliedIndex;
   }
@@ -191,7 +196,7 @@ export class ApplyLoop implements LogSink {
     return this.#term;
   }
 
-  /** The term this node leads in, once everything before its first entry is applied; null otherwise. */
+  /** Like `term`, but null until the term's first entry is applied, because the state may lack results of earlier leaders until then. */
   get dispatchTerm(): number | null {
     return this.#firstIndex === null ? this.#term : null;
   }
@@ -201,7 +206,10 @@ export class ApplyLoop implements LogSink {
     return this.#leaderReplicaId;
   }
 
-  /** Whether the cluster is new, and its founding nodes are not known to vote. A write could then be lost with one node. */
+  /**
+   * True until all nodes that found a new cluster have become voters. Calls are not proposed meanwhile, because a write could be committed
+   * by a single node and be lost with it.
+   */
   get isFounding(): boolean {
     this.#isFounded ||= this.#machine.machineTime > 0 && !this.#machine.members().awaited;
     return !this.#isFounded;
@@ -215,7 +223,7 @@ export class ApplyLoop implements LogSink {
     };
   }
 
-  /** Resolves when the machine and the rows belong to the same state: at once, unless an installed state is being loaded. */
+  /** Resolves at once, unless a snapshot is being loaded. A read during that would mix the snapshot's rows with the old machine. */
   loaded(): Promise<void> {
     return this.appliedThrough(0);
   }
@@ -228,12 +236,12 @@ export class ApplyLoop implements LogSink {
     });
   }
 
-  /** Resolves when everything acknowledged before the call is applied here. @throws {NoQuorumError} */
+  /** Resolves when every write acknowledged before the call is applied here, so that a read sees it. @throws {NoQuorumError} */
   async caughtUp(): Promise<void> {
     await this.appliedThrough(await this.#log.readIndex());
   }
 
-  /** Resolves when a read may start: a local read needs only a loaded state. @throws {NoQuorumError} */
+  /** Resolves when a read may start. A local read accepts stale data, so it does not ask the leader. @throws {NoQuorumError} */
   readable({ isLocal }: { readonly isLocal?: boolean | undefined }): Promise<void> {
     return isLocal === true ? this.loaded() : this.caughtUp();
   }
@@ -252,10 +260,10 @@ export class ApplyLoop implements LogSink {
   #replaced(event: SnapshotInstalled): void {
     this.#generation = event.generation;
     this.overlay.reset(event.index);
-    // Nothing of the former state is acknowledged or saved from here on.
+    // Treat the replaced state as acknowledged and saved, so that none of it reaches the log under the new generation.
     this.#answeredIndex = this.#appliedIndex;
     this.#pace.restart(event.index);
-    // Batches that waited for an earlier snapshot are part of this one.
+    // If an earlier snapshot was still loading, drop the batches that waited for it: the new snapshot includes them.
     const waiting = (this.#waiting ?? []).filter(({ type }) => type !== "committed");
     this.#waiting = waiting;
     this.#listener.stateReplaced();
@@ -324,7 +332,7 @@ export class ApplyLoop implements LogSink {
       index === this.#appliedIndex + 1,
       () => `committed index ${index}, expected ${this.#appliedIndex + 1}`,
     );
-    // The log's own entries are empty, but still advance the applied index.
+    // Entries that the log writes itself, such as the first of a term, have no commands but still advance the applied index.
     const applied = bytes.length === 0 ? NOTHING : this.#machine.apply({ index, bytes });
     const { changes, results, effects } = applied;
     this.overlay.apply(changes, index);
@@ -368,13 +376,13 @@ export class ApplyLoop implements LogSink {
 
   #wakeCallers(): void {
     this.hasSeenLeader = true;
-    // A call that finds no leader waits again.
+    // Iterate over a copy, because a callback that still finds no leader subscribes again and would be called in an endless loop.
     const callbacks = [...this.#leaderWaiters];
     for (const callback of callbacks) callback();
   }
 
   #wakeReaders(): void {
-    // The rows belong to an installed state that the machine has not loaded yet.
+    // While a snapshot is being loaded, readers keep waiting: they would see its rows together with the old machine.
     if (this.#waiting !== null) return;
     const waiters = this.#appliedWaiters;
     this.#appliedWaiters = waiters.filter(({ index }) => index > this.#appliedIndex);
@@ -383,13 +391,12 @@ export class ApplyLoop implements LogSink {
 }
 
 /**
- * A save is due at this many changed rows, or bytes of applied commands. With more rows, they survive two collections of the young
- * generation, and a busy node takes up to 40 MB more.
+ * A save is due at this many changed rows, or bytes of applied commands. With a higher limit, the rows live long enough for V8's garbage
+ * collector to move them to the old generation, and a busy node takes up to 40 MB more.
  */
 const LIMITS = { rows: 1024, bytes: 2 * 1024 * 1024 };
-/** The limits while a save is in flight. */
+/** Higher limits apply while a save is in flight, so that a slow disk gets a few large saves instead of a queue of small ones. */
 const BACKLOG_LIMITS = { rows: 16_384, bytes: 8 * 1024 * 1024 };
-/** Default for the longest delay before a save, in ms. */
 const WAIT_MS = 100;
 
 interface SavePaceOptions {
@@ -400,7 +407,7 @@ interface SavePaceOptions {
   readonly waitMs?: number | undefined;
   /** Returns the number of changed rows that wait to be saved. */
   readonly untaken: () => number;
-  /** Called when the delay has passed. */
+  /** Called when `waitMs` has passed, so that the owner checks `isDue` even if no further batch arrives. */
   readonly onDue: () => void;
 }
 
@@ -428,7 +435,7 @@ export class SavePace {
     this.#savedIndex = options.appliedIndex;
   }
 
-  /** Whether a save is due. */
+  /** True if the changes should be saved now. The delay alone starts no second save while one is in flight. */
   get isDue(): boolean {
     if (this.#submittedIndex === this.#appliedIndex) return false;
     if (this.#isRequested || this.#isEnding) return true;
@@ -438,7 +445,7 @@ export class SavePace {
     return this.#bytes >= bytes || this.#options.untaken() >= rows;
   }
 
-  /** Records an applied batch and its size. */
+  /** Counts an applied batch. The first one since a save starts the delay. */
   applied(index: number, bytes: number): void {
     this.#appliedIndex = index;
     this.#bytes += bytes;
@@ -455,7 +462,7 @@ export class SavePace {
     this.#isRequested = true;
   }
 
-  /** Records that all changes were handed to the log. */
+  /** Called when all changes were handed to the log. The byte count and the delay start over. */
   submitted(): void {
     this.#submittedIndex = this.#appliedIndex;
     this.#bytes = 0;
@@ -476,7 +483,7 @@ export class SavePace {
     this.submitted();
   }
 
-  /** Makes every change due at once, for shutdown. */
+  /** Makes every change due at once, so that a closing node leaves nothing to apply again at its next start. */
   end(): void {
     this.#isEnding = true;
     this.#disarm();
@@ -488,13 +495,13 @@ export class SavePace {
   }
 }
 
-// Loading reads the in-memory part of a group's state from disk, before the stream opens. Only active runs are loaded.
+// The functions below fill a new machine from the saved rows, at startup and after a snapshot. Of the runs, only active ones are loaded.
 //
 // There may be a million suspended runs, so no run gets its own scan: a scan waits for a thread, and costs more than twenty reads by key.
 
 /**
- * Restores a machine's clock and active runs, oldest first. Rows that timers read later, where no caller would get the error, are read
- * once here, so that a node with corrupt state does not start.
+ * Restores a machine's clock, queues and active runs, oldest first. It also reads the members' rows, only to check them: background work
+ * reads those later, with no caller to get an error, so it is better that a node with a corrupt row does not start.
  * @throws {StorageCorruptedError} naming the row when one cannot be read.
  */
 export async function loadState(machine: Machine, disk: StateReader): Promise<void> {
@@ -505,7 +512,7 @@ export async function loadState(machine: Machine, disk: StateReader): Promise<vo
   for await (const page of disk.scan(runsWithStatus("running"))) {
     for (const row of page) {
       const { workflowId, runNumber } = readRow(disk, row, ({ key }) => parseStatusKey(key));
-      // Copy it, because a substring keeps the whole string in memory.
+      // Copy the id, because V8 would otherwise keep the whole row key, of which it is a substring, for as long as the run is active.
       const name = { workflowId: Buffer.from(workflowId).toString(), runNumber };
       restoreRun(machine, name, disk);
     }
@@ -521,7 +528,7 @@ export async function loadState(machine: Machine, disk: StateReader): Promise<vo
       );
 }
 
-/** Restores the settings of queues, and the start times of their runs. */
+/** Restores the settings of queues, and the times of recent starts, so that rate limits also apply across a restart. */
 async function restoreQueues({ queues }: Machine, disk: StateReader): Promise<void> {
   for await (const page of disk.scan(allQueues())) {
     for (const row of page) readRow(disk, row, (input) => restoreQueue(queues, input));
@@ -531,7 +538,7 @@ async function restoreQueues({ queues }: Machine, disk: StateReader): Promise<vo
   }
 }
 
-/** Counts the failed runs that have not been started again. */
+/** Counts the failed runs that still need an operator: those that are neither dismissed nor followed by a newer run of their id. */
 async function countFailed(disk: StateReader): Promise<number> {
   let count = 0;
   for await (const page of disk.scan(runsWithStatus("failed"))) {
@@ -546,7 +553,10 @@ async function countFailed(disk: StateReader): Promise<number> {
   return count;
 }
 
-/** Restores operations in order of creation, as far as their keys show it. Timers that are due together fire in this order. */
+/**
+ * Restores pending operations. Those of each run are sorted into the order of their creation, as far as their keys show it, because timers
+ * that are due together fire in the order in which they are restored.
+ */
 async function restoreOperations(machine: Machine, disk: StateReader): Promise<void> {
   let ofRun: LoadedOperation[] = [];
   const restore = (): void => {
@@ -570,7 +580,7 @@ function isSameRun(one: RunName, other: RunName): boolean {
   return one.workflowId === other.workflowId && one.runNumber === other.runNumber;
 }
 
-/** Returns the highest workflow id that has a head or a request row. */
+/** Returns the highest workflow id that has a head or a request row. The machine knows without a read that any higher id is new. */
 async function lastId(disk: StateReader): Promise<string> {
   let last = "";
   for (const range of [allHeads(), allRequests()]) {
@@ -593,7 +603,7 @@ function restoreRun(machine: Machine, name: RunName, disk: StateReader): void {
   const { workflowId, runNumber } = name;
   const record = readValue(disk, runKey(name), decodeRunRecord);
   invariant(record !== undefined, () => `run ${runNumber} of ${workflowId} has no record`);
-  // A suspended run has had no event after `suspendedThrough`.
+  // Search from the event at which the run was suspended: for a run that is still suspended it is usually the last, which saves reads.
   const key = historyKey(name, lastSeq(name, { from: record.suspendedThrough ?? 0, disk }));
   const value = disk.get(key);
   invariant(value !== undefined, () => `run ${runNumber} of ${workflowId} has no history`);

@@ -1,4 +1,7 @@
-/** Keeps the latest heartbeat of one step on this node, and decides when it is written to the log. */
+/**
+ * Keeps the latest heartbeat of one step on this node, and decides when it is written to the log. The details of a heartbeat let the next
+ * attempt resume the work. A step may send them very often, so only the latest is written, at intervals.
+ */
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { Operation } from "../execution/operation.ts";
 
@@ -9,7 +12,7 @@ interface HeartbeatsOwner {
   readonly scheduler: Scheduler;
 }
 
-/** The heartbeats of one step. */
+/** Throttles the heartbeats of one step. `write` proposes the details on the leader, and reports them to the leader on a worker. */
 export class Heartbeats {
   readonly #owner: HeartbeatsOwner;
   readonly #write: (details: Uint8Array) => void;
@@ -28,7 +31,10 @@ export class Heartbeats {
     return this.#last;
   }
 
-  /** Records a heartbeat of an attempt on this node. With a heartbeat timeout it is written at once, at most twice per timeout. */
+  /**
+   * Records a heartbeat of an attempt on this node. If the step has a heartbeat timeout, up to two per timeout are written at once, because
+   * the leader times out a worker's attempt from which it hears nothing.
+   */
   record(payload: Uint8Array, { work }: Operation): void {
     const { scheduler } = this.#owner;
     this.keep(payload);
@@ -37,12 +43,12 @@ export class Heartbeats {
     else this.writeLater();
   }
 
-  /** Writes the latest heartbeat in a few seconds. */
+  /** Schedules a write, unless one is scheduled. Heartbeats that arrive until then share it. */
   writeLater(): void {
     this.#timer ??= this.#owner.scheduler.setTimeout(this.flush, WRITE_INTERVAL_MS);
   }
 
-  /** Records a payload that is not in the log. */
+  /** Makes `payload` the latest heartbeat and marks it as unwritten, without scheduling a write. */
   keep(payload: Uint8Array): void {
     this.#last = payload;
     this.#isUnwritten = true;
@@ -56,7 +62,7 @@ export class Heartbeats {
     this.#write(details);
   };
 
-  /** Returns the details that are not in the state yet, to send with the next command; null if there are none. */
+  /** Returns the unwritten details, or null. They count as written from here on, so the caller must send them. */
   takeUnwritten(): Uint8Array | null {
     const unwritten = this.#isUnwritten ? this.#last : null;
     this.#isUnwritten = false;
@@ -64,7 +70,7 @@ export class Heartbeats {
     return unwritten;
   }
 
-  /** Called when the attempt no longer runs here. */
+  /** Cancels the scheduled write, as when the attempt no longer runs here. */
   stop(): void {
     if (this.#timer !== null) this.#owner.scheduler.clearTimeout(this.#timer);
     this.#timer = null;

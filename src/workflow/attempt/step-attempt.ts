@@ -16,7 +16,7 @@ import { type AttemptSpan, activeTracing } from "../execution/tracing.ts";
 import { SPREADABLE, StepRun, type StepRunOptions, type StepRunOwner } from "./step-run.ts";
 import type { StepStreams } from "./step-streams.ts";
 
-/** How an attempt ended. `outOfTime`: the step's total timeout has expired. */
+/** How an attempt ended. `outOfTime`: the step's total timeout has expired, so no retry follows. Other timeouts count as `threw`. */
 export type AttemptEnd =
   | { readonly type: "returned"; readonly value: unknown }
   | { readonly type: "threw"; readonly error: unknown }
@@ -26,7 +26,10 @@ interface StepAttemptOptions extends StepRunOptions {
   readonly work: StepWork;
   /** Time left of the step's total timeout; null if it has none. */
   readonly totalLeftMs: number | null;
-  /** Its `closures` counts functions that are still running, even if aborted: until they end they may make forbidden calls. */
+  /**
+   * `closures` counts the run's step functions that are still executing, even aborted ones. While there are any, the run stays cached, and
+   * a call of the workflow context outside a turn can be recognized as a step's misuse.
+   */
   readonly slot: StepRunOptions["slot"] & { closures: number };
   owner: AttemptOwner;
 }
@@ -46,7 +49,7 @@ export interface AttemptProgress {
 /** Monotonic time of each attempt's latest heartbeat. Not a field, because most attempts have none. */
 const heartbeatTimes = new WeakMap<StepAttempt, number>();
 
-/** One attempt of a step on this node. */
+/** The leader's tasks and the workers both run step functions through this class, so a step behaves the same on either. */
 export class StepAttempt {
   readonly number: number;
   /** The context passed to the function. */
@@ -78,7 +81,7 @@ export class StepAttempt {
     return { tookMs: this.tookMs, heartbeat };
   }
 
-  /** Calls the function. */
+  /** Calls the step's function. If that is synchronous, the owner may get `attemptEnded` before this returns. */
   start(): void {
     const { work, slot, node } = this.#options;
     this.#startedAt = node.scheduler.now();
@@ -92,7 +95,7 @@ export class StepAttempt {
     try {
       const context = new Proxy(this.step, SPREADABLE);
       result = span === null ? work.fn(context) : span.call(work.fn, context);
-      // Inspecting the returned value may throw as well.
+      // This is inside the `try`, because reading `then` of the user's value can run a getter that throws.
       if (isThenable(result)) pending = Promise.resolve(result);
     } catch (error) {
       this.#functionEnded({ type: "threw", error });
@@ -104,7 +107,7 @@ export class StepAttempt {
     else this.#waitFor(pending);
   }
 
-  // V8 allocates the context of these closures when their function is entered, so they are not in `start`.
+  // Separate from `start`, because V8 allocates what closures capture on entering their function, and synchronous steps would pay for it.
   #waitFor(pending: Promise<unknown>): void {
     const { slot } = this.#options;
     slot.closures += 1;
@@ -121,18 +124,18 @@ export class StepAttempt {
     ]);
   }
 
-  /** Transfers the attempt to another owner, which is notified when it ends. */
+  /** Changes who gets the result. The leader hands a long attempt from its task to its own worker side, so that it outlives the term. */
   transferTo(owner: AttemptOwner): void {
     this.#options.owner = owner;
   }
 
-  /** Records a heartbeat. */
+  /** Restarts the heartbeat timeout, and notes the time for `progress`. */
   beat(): void {
     heartbeatTimes.set(this, this.#options.node.scheduler.now());
     this.#clock?.beat();
   }
 
-  /** Aborts the attempt and discards its result. */
+  /** Aborts the attempt and discards its result. The owner gets no `attemptEnded`. */
   abandon(reason: Error): void {
     if (!this.#options.hasEnded) this.#span?.end({ error: reason });
     this.#markEnded();
@@ -140,8 +143,9 @@ export class StepAttempt {
   }
 
   /**
-   * Aborts the attempt because its node stops in good order. It ends like a failed one, with an error that `isGivenUp` recognizes.
-   * An `atMostOnce` step has no further attempt, and is left to the next leader.
+   * Aborts the attempt because its node closes or leaves the cluster. It ends as a failed attempt whose error `isGivenUp` recognizes, so it
+   * is retried at once and does not count towards the retry limit. It may have had its effect, so sagas and forks treat its outcome as
+   * unknown. An `atMostOnce` step must not be retried, so it is left alone here.
    */
   giveUp(reason: Error): void {
     const { operation, work } = this.#options;
@@ -183,12 +187,13 @@ export class StepAttempt {
     };
     const { commit } = this.step;
     if (commit === null) return expire();
-    // The database decides the outcome of a commit. The function gets one more macrotask to return it.
+    // The step has sent the COMMIT of a database transaction, so failing it here could report committed work as failed. Wait for the
+    // database's answer, and give the function one more macrotask to return its result.
     this.step.signalAbort(reason);
     void commit.then(() => this.#options.node.scheduler.setImmediate(expire));
   }
 
-  /** Waits until the attempt's stream chunks are committed, then reports its result. */
+  /** Reports the result once the attempt's stream chunks are committed, because the chunks of a settled step would be refused. */
   #functionEnded(end: Exclude<AttemptEnd, { readonly type: "outOfTime" }>): void {
     const { streams } = this.step;
     if (streams === null || this.#options.hasEnded) this.#end(end);
@@ -234,7 +239,7 @@ export function totalTimeout(
 // oxlint-disable-next-line typescript/unbound-method -- called with the promise as its `this`
 const promiseThen: Promise<unknown>["then"] = Promise.prototype.then;
 
-/** The timeout that expired. */
+/** Which timeout has expired: that of one attempt, that of all attempts together, or that between two heartbeats. */
 export type ClockBound = "timeout" | "total" | "heartbeat";
 
 /** Timeouts in ms from now; null for none. */
@@ -271,9 +276,8 @@ export class AttemptClock {
     this.#arm(now);
   }
 
-  /** Records a heartbeat. */
   beat(): void {
-    // The timer is not reset: it checks the deadline again when it fires.
+    // Heartbeats can be frequent, so only the deadline moves. The timer finds the new deadline when it fires, and is set again.
     this.#heartbeatAt = this.#scheduler.now() + this.#heartbeatMs;
   }
 

@@ -10,20 +10,19 @@ import type { Random } from "../../util/random.ts";
 import { isUncounted, isWait, type Operation, type StepWork } from "../execution/operation.ts";
 import { totalLeftMs } from "./step-attempt.ts";
 
-/** An attempt that has failed. */
 interface FailedAttempt {
   readonly run: RunName;
-  /** Counted from 1. */
+  /** Number of the attempt; a step's first is 1. */
   readonly attempt: number;
-  /** The value that the step's function threw. */
+  /** The value that the step's function threw. The retry policy gets this original, because the stored form loses its class. */
   readonly error: unknown;
-  /** The same error as stored in the log. */
+  /** `error` in the form in which the log stores it. */
   readonly failure: Failure;
-  /** Time since the step was called or its run last resumed, in ms. */
+  /** Time since the step was called or its run last resumed, in ms. `maximumDuration` and the total timeout limit it. */
   readonly elapsedMs: number;
 }
 
-/** What follows a failed attempt. `exhausted`: the leader parks the step or pauses its run. */
+/** What follows a failed attempt. `exhausted`: no retries are left, and the policy says to park the step or pause its run. */
 type StepDecision = RetryDecision | { readonly type: "exhausted" };
 
 /** A failed attempt that will be retried. */
@@ -37,16 +36,19 @@ export interface Retry {
 const MISUSED: RetryDecision = { type: "fail", reason: "nonRetryableErrors", thrown: null };
 const TOO_LATE: RetryDecision = { type: "fail", reason: "maximumDuration", thrown: null };
 
-/** Retry decisions of one step. */
+/** Applies a step's retry policy, leaving out the attempts that must not count against the step. */
 export class StepRetries {
   readonly #random: Random;
   readonly #logger: Logger;
   readonly #key: string;
-  /** Attempts up to this one do not count. */
+  /** Number of attempts before an operator last resumed the run or retried the step. That restarts the count, so they are left out. */
   readonly #attemptsBefore: number;
-  /** Number of later failed attempts that do not count either. */
+  /**
+   * Number of failed attempts since then that do not count towards `maximumAttempts`: `#waits`, and failures that the engine caused, as by
+   * a leader change or overload, which must never fail a run.
+   */
   #uncounted: number;
-  /** Number of those that do not raise the backoff. */
+  /** Number of attempts that only asked to wait (`RetryAfter`), or that a closing node aborted. They do not raise the backoff. */
   #waits: number;
 
   constructor(
@@ -87,14 +89,14 @@ export class StepRetries {
       if (reason === "maximumAttempts" || reason === "maximumDuration")
         return { type: "exhausted" };
     }
-    // The next attempt would have no time left.
+    // If the total timeout would expire during the retry delay, fail now instead of waiting for an attempt that cannot run.
     const leftMs = totalLeftMs(work, elapsedMs);
     const isTooLate = decision.type === "retry" && leftMs !== null && decision.delayMs >= leftMs;
     return isTooLate ? TOO_LATE : decision;
   }
 }
 
-/** A step fails after this many consecutive attempts were interrupted by the loss of their node. */
+/** A step fails after this many consecutive attempts were lost with their node, because the step may be what crashes the nodes. */
 export const MAXIMUM_INTERRUPTIONS = 10;
 
 /** The next action of a step's task. */
@@ -103,7 +105,7 @@ export type NextAttempt =
   | { readonly type: "run" }
   /** Record the start, then run the attempt. `interrupted`: the previous one may have run. */
   | { readonly type: "recordStart"; readonly attempt: number; readonly interrupted: boolean }
-  /** Fail the step because of this many interruptions. */
+  /** Fail the step: it has reached `MAXIMUM_INTERRUPTIONS`, or it is `atMostOnce` and may have run already. */
   | { readonly type: "interrupted"; readonly interruptions: number };
 
 /**
@@ -124,7 +126,7 @@ export type AttemptStart =
   | "lost"
   | "givenUp";
 
-/** A long-running attempt and its worker. */
+/** An attempt whose worker is recorded in the log, so that a new leader can ask that worker for the result. */
 interface LongRunningAttempt {
   readonly attempt: number;
   readonly replicaId: number;

@@ -24,22 +24,24 @@ import { StepStreams, type StreamSink } from "./step-streams.ts";
 
 /** The task or worker that runs an attempt. */
 export interface StepRunOwner {
-  /** Called for a heartbeat: at once with null, and with its details as a payload when they may be stored. */
+  /**
+   * Called twice for a heartbeat: at once with null, to restart the heartbeat timeout, and with the encoded details when the stream chunks
+   * written before it are committed. A newer heartbeat may supersede the second call.
+   */
   beat(attempt: StepRun, details: Uint8Array | null): void;
-  /** Returns the details of the latest heartbeat as a payload, or null. */
+  /** Returns the encoded details of the step's latest heartbeat, which may be from an earlier attempt; null if there is none. */
   heartbeatBefore(): Uint8Array | null;
 }
 
-/** The services available to steps. */
+/** The node's services behind `step.client` and `step.stream`. */
 export interface StepCalls {
-  /** Returns the client for calls on runs. */
+  /** Returns the node's client, from which each attempt derives its `step.client`. */
   readonly client: () => InnerClient;
-  /** Returns the sink for stream writes. */
   readonly streams: () => StreamSink;
   readonly awaitedRuns: AwaitedRuns;
 }
 
-/** The node that an attempt runs on. */
+/** The settings and services that all attempts on this node share. */
 export interface StepNode {
   readonly scheduler: Scheduler;
   readonly payloadBytesMax: number;
@@ -47,12 +49,12 @@ export interface StepNode {
   readonly group: number;
   readonly nodeId: string;
   readonly logger: Logger;
-  /** Logger given to steps. */
+  /** Parent of `step.logger`, for the lines that users' code writes. The engine's own lines go to `logger`. */
   readonly userLogger: Logger;
   readonly calls: StepCalls;
 }
 
-/** The identity and dependencies of an attempt. */
+/** StepAttempt and its StepRun share this object, so both see changes of `owner` and `hasEnded`. */
 export interface StepRunOptions {
   readonly operation: { readonly key: string; readonly name: string };
   readonly slot: {
@@ -64,9 +66,9 @@ export interface StepRunOptions {
   readonly attempt: number;
   readonly term: number;
   readonly node: StepNode;
-  /** The attempt's current owner. It changes when the attempt becomes long-running. */
+  /** Gets the heartbeats. It changes when the leader hands a long attempt from its task to its own worker side, to outlive the term. */
   owner: StepRunOwner;
-  /** Set when the attempt has its result, or is aborted. */
+  /** Set when the attempt has its result or is aborted. The function may still be running, and its heartbeats are then ignored. */
   hasEnded: boolean;
 }
 
@@ -79,16 +81,19 @@ export function idempotencyKeyOf(runId: Uint8Array, key: string): string {
   return `rw-${Buffer.from(hash("sha256", bytes, "buffer")).toString("base64url")}`;
 }
 
-/** Returns the idempotency key of a step, which may be that of a step in another run. */
+/**
+ * Returns the idempotency key of a step. A step that repeats another, in a fork (`keyRunId`) or for a retried dead letter (`keyOf`), gets
+ * the key of the original, so that the called service recognizes the repetition.
+ */
 export function stepKeyOf(run: ActiveRun, key: string, work: StepRunOptions["work"]): string {
   return idempotencyKeyOf(work.keyOf?.runId ?? work.keyRunId ?? run.runId, work.keyOf?.key ?? key);
 }
 
-/** The parts of a context that have been used. */
+/** The lazily created members of a StepRun. They are in an object of their own, so that a step that uses none does not allocate them. */
 class StepParts {
   controller: AbortController | null = null;
   abortedBy: { readonly reason: Error } | null = null;
-  /** Set if what the function does has no effect any more. */
+  /** The reason given to `abort`, after which the result and stream writes are discarded. `abortedBy` alone only fires the signal. */
   closedBy: Error | null = null;
   idempotencyKey: string | null = null;
   logger: Logger | null = null;
@@ -183,17 +188,18 @@ export class StepRun implements StepContext {
     return payload === null ? undefined : decodePayload(payload, "lastHeartbeat");
   }
 
-  /** Bound, because steps destructure their context. */
+  /** A getter that returns a bound function, because steps destructure their context, and a method would lose its `this`. */
   get heartbeat(): (details?: unknown) => void {
     this.#parts.heartbeat ??= (details) => {
-      // Read the previous heartbeat before this attempt overwrites it.
+      // Capture `lastHeartbeat` first, because it must keep showing what the previous attempt left.
       this.#heartbeatBefore();
       if (this.#options.hasEnded) return;
       const field = `the heartbeat of step ${JSON.stringify(this.name)}`;
       const limitBytes = this.#options.node.payloadBytesMax;
       const payload = ownCopy(encodePayload(details, { field, limitBytes }));
       this.#options.owner.beat(this, null);
-      // An attempt that resumes from these details would skip the chunks that were lost.
+      // Store the details only once the chunks written so far are committed. Otherwise a crash could lose those chunks, and the next
+      // attempt, resuming from the details, would never write them.
       const store = (): void => this.#options.owner.beat(this, payload);
       if (this.streams === null) store();
       else this.streams.afterChunks(store);
@@ -201,7 +207,7 @@ export class StepRun implements StepContext {
     return this.#parts.heartbeat;
   }
 
-  /** Bound, like `heartbeat`. */
+  /** Returns a bound function, so that it still works when a step destructures its context. */
   get stream(): <T>(name: string) => StreamWriter<T> {
     this.#parts.stream ??= (name) => {
       this.streams ??= this.#newStreams();
@@ -210,12 +216,15 @@ export class StepRun implements StepContext {
     return this.#parts.stream;
   }
 
-  /** Resolves when the outcome of a commit that the function has sent is known, or cannot be found out; null if it has sent none. */
+  /**
+   * For a step that is a database transaction: null until it has sent its COMMIT, then a promise that resolves when the outcome is known or
+   * cannot be found out. A timeout waits for it, so that a committed transaction is not reported as failed.
+   */
   get commit(): Promise<void> | null {
     return this.#parts.commit;
   }
 
-  /** Sets `commit`. Bound, like `heartbeat`. */
+  /** Returns the function with which a transaction step sets `commit`, just before it sends its COMMIT. */
   get committing(): (commit: Promise<void>) => void {
     return (commit) => {
       this.#parts.commit = commit;
@@ -259,7 +268,7 @@ export class StepRun implements StepContext {
     this.signalAbort(reason);
   }
 
-  /** Fires the abort signal. The attempt goes on, and its result counts. */
+  /** Only fires the abort signal, as for a cancellation. Unlike after `abort`, the function may still finish, and its result counts. */
   signalAbort(reason: Error): void {
     if (this.#parts.abortedBy !== null) return;
     this.#parts.abortedBy = { reason };

@@ -1,8 +1,11 @@
 /**
- * Buffers the chunks that one attempt writes to streams, and commits them in batches.
+ * Buffers the chunks that one attempt writes to streams, on the node where it runs, and sends them to the leader as StreamWrite commands.
  *
- * Invariants: one commit is in flight at a time, so chunks stay in order. Each commit carries the number of earlier chunks, so none is
- * duplicated. The attempt does not end before all its chunks are committed, unless it is abandoned.
+ * Invariants: one command is in flight at a time, so chunks stay in order. Each carries the number of earlier chunks, the term and the
+ * attempt's number, so apply (machine/streams.ts) accepts it only once, and never from an obsolete attempt. The attempt's result is
+ * reported only after its last chunk is applied, unless the attempt is abandoned.
+ *
+ * A refused write rejects. If the step neither awaits nor catches that, the attempt fails, so that no chunk is lost unnoticed.
  */
 import type { StreamWriter } from "../../api/streams.ts";
 import { InvalidArgumentError, StreamLimitError } from "../../errors/index.ts";
@@ -37,9 +40,9 @@ const BATCH_MS = 20;
 const BATCH_BYTES = 16 * 1024;
 /** Size limit of one commit, unless a single chunk needs more. Writers are blocked while this much is buffered. */
 const COMMIT_BYTES = 64 * 1024;
-/** Approximate overhead per chunk. */
+/** Approximate bytes that encoding adds to a chunk, counted so that many tiny chunks fill a batch too. */
 const CHUNK_BYTES = 16;
-/** Maximum number of refused writes that are checked when the attempt ends. */
+/** Maximum number of refused writes that are kept for `end` to check. It bounds the memory of a step that keeps writing. */
 const REFUSED_MAX = 100;
 
 interface BufferedChunk {
@@ -48,33 +51,33 @@ interface BufferedChunk {
   onCommitted?: () => void;
 }
 
-/** A writer that waits for capacity. */
+/** A `write` whose chunk is buffered, and whose promise stays pending until the buffer is below `COMMIT_BYTES`, as backpressure. */
 interface Writer {
   readonly promise: ObservedPromise<void>;
   readonly resolve: () => void;
   readonly reject: (error: Error) => void;
 }
 
-/** The streams that an attempt writes to. */
+/** One buffer for all the streams of an attempt. */
 export class StepStreams {
   readonly #options: StepStreamsOptions;
   readonly #abortController = new AbortController();
   #buffer: BufferedChunk[] = [];
-  /** The newest chunk, until it is committed or discarded. */
+  /** The last chunk written, to which `afterChunks` attaches its callback. Null once it is committed or discarded. */
   #newest: BufferedChunk | null = null;
   #bytes = 0;
-  /** Time at which the first buffered chunk was written. */
+  /** Monotonic time from which the buffered chunks wait their `BATCH_MS`. */
   #since = 0;
   #committed = 0;
   #isCommitting = false;
   #timer: TimerHandle | null = null;
   #writers: Writer[] = [];
-  /** Called when the buffer is empty and no commit is in flight. */
+  /** Set while `end` waits for the last commit. No more chunks can come, so batches are then sent without delay. */
   #onIdle: (() => void) | null = null;
   /** The reason why writes are refused; null while they are accepted. */
   #closed: Error | null = null;
   #hasEnded = false;
-  /** True if the attempt is obsolete; its chunks are discarded. */
+  /** True once the attempt is abandoned, or apply has answered that it is over. Chunks are then dropped, as apply would refuse them. */
   #isObsolete = false;
   readonly #refused: { readonly error: Error; readonly promise: ObservedPromise<void> }[] = [];
 
@@ -88,7 +91,10 @@ export class StepStreams {
     return { write: (chunk) => this.#write(name, chunk) };
   }
 
-  /** Calls back when the chunks written so far are committed, unless a later callback is due with it. Never if they are discarded. */
+  /**
+   * Calls back when the chunks written so far are committed, and never if they are discarded. Of the callbacks that one commit makes due,
+   * only the last is called: they store heartbeats, of which only the latest matters.
+   */
   afterChunks(callback: () => void): void {
     if (this.#newest === null) callback();
     else this.#newest.onCommitted = callback;
@@ -160,7 +166,7 @@ export class StepStreams {
     if (this.#refused.length < REFUSED_MAX) this.#refused.push({ error, promise });
   }
 
-  /** Starts the next commit, or schedules it. */
+  /** Commits the buffer if it is large or old enough, or the function has ended. Otherwise waits for more chunks to share the command. */
   #commitSoon(): void {
     if (this.#isCommitting || this.#buffer.length === 0) return;
     const { scheduler } = this.#options.sink;
@@ -218,7 +224,7 @@ export class StepStreams {
     else this.#idle();
   }
 
-  /** Takes the chunks that fit into one commit. */
+  /** Takes the chunks that fit into one commit, but at least one, so that an oversized chunk is sent too. */
   #take(): BufferedChunk[] {
     let bytes = 0;
     const end = this.#buffer.findIndex((waiting, at) => {
@@ -278,7 +284,7 @@ function lateWriteError(): Error {
   });
 }
 
-/** Groups consecutive chunks of the same stream. */
+/** Groups consecutive chunks of the same stream, so that the command names the stream once for each group. */
 function inStreams(waiting: readonly BufferedChunk[]): StreamChunks[] {
   const written: { readonly stream: string; readonly chunks: Uint8Array[] }[] = [];
   for (const { stream, payload } of waiting) {
@@ -305,12 +311,12 @@ class ObservedPromise<T> extends Promise<T> {
     void super.then(undefined, () => {});
   }
 
-  /** Derived promises are ordinary ones. */
+  /** Makes `then` return ordinary promises, so that a rejection that the step's own chain leaves unhandled is reported as usual. */
   static override get [Symbol.species](): PromiseConstructor {
     return Promise;
   }
 
-  /** True if it was awaited or given a handler. */
+  /** True if the promise was awaited or given a handler; both call `then`. */
   get isObserved(): boolean {
     return this.#isObserved;
   }

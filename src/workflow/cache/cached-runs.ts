@@ -1,8 +1,16 @@
 /**
  * CachedRuns hydrates runs into memory and evicts them. Its helpers are here too: Hydration, RunSlots and CrashLoopRecovery.
  *
+ * An evicted run is woken by its next event, a due retry or the start of an attempt, and then waits in WakeQueue until the cache has room.
+ * If a caller or a worker needs the run, it is hydrated at once. A run whose definition is missing keeps a slot without an executor, where
+ * the registration of that definition finds it.
+ *
  * Hydration notes the newest seq s, reads events 0 to s, and buffers the events that arrive meanwhile, so the function gets every event
- * once, in order. Invariant: a run has at most one executor; an earlier one has no effect.
+ * once, in order. Invariant: a run has at most one executor; a dropped one has no effect.
+ *
+ * Terms: a run is anchored if nothing is in flight and the state knows all its pending operations (eviction.ts). A slot has settled when
+ * its function has consumed its events, or cannot. A follower's function is guessing if it has passed a marker before the leader's answer
+ * was recorded. The guard suspects runs of having crashed or hung the process, and those are blocked instead of executed.
  */
 import { WorkflowStuckError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
@@ -46,12 +54,12 @@ const EVICTED: Error = new Error("the run was evicted from the cache");
 const STALLED =
   "runs wait for memory: the cached runs are at maxResidentRuns or maxResidentBytes, and none can be evicted";
 
-/** The runs of one group whose functions are in memory. */
+/** Creates every executor of an active run on this node, and drops it for an eviction or a replay. */
 export class CachedRuns {
   readonly #options: CachedRunsOptions;
   readonly #hydration: Hydration;
   readonly #eviction: Eviction;
-  /** Null when runs may be hydrated concurrently. */
+  /** Set after repeated crashes, while runs are hydrated one at a time to find the one that causes them; otherwise null. */
   #recovery: CrashLoopRecovery | null = null;
   readonly #woken: WakeQueue;
   #isClusterHeld = false;
@@ -102,19 +110,19 @@ export class CachedRuns {
     if (options.guard.isRecovering) this.#recovery = this.#crashLoopRecovery();
   }
 
-  /** Number of cached runs. */
+  /** Number of runs that count towards `maxResidentRuns`, which includes those whose history is being read. */
   get size(): number {
     return this.#eviction.size;
   }
 
-  /** The definition of a run, if it is registered. */
   definitionOf({ run }: Pick<RunSlot, "run">): RegisteredWorkflow | undefined {
     return this.#options.registry.get(run.workflowName, run.workflowVersion);
   }
 
   /**
-   * Creates the executor of a run that was just started. Returns null if its definition is not registered, or if it must be hydrated like
-   * an existing run: the start may be new only to the state, and the run's first turn may have crashed the node before.
+   * Creates the executor of a run that was just started. Returns null if its definition is not registered. Also returns null if the guard
+   * suspects the run or is recovering from crashes: the start may be an entry that is applied again, whose first turn crashed the node, so
+   * the run must go through the precautions of `hydrate`.
    */
   start(slot: RunSlot): RunExecutor | null {
     const registered = this.definitionOf(slot);
@@ -136,7 +144,7 @@ export class CachedRuns {
     else this.#recovery.add(slot);
   }
 
-  /** Like `hydrate`, for any number of runs: each waits until the cache has room. */
+  /** Like `hydrate`, but the run waits until the cache has room, so that a burst of woken runs cannot exhaust the memory. */
   hydrateSoon(slot: RunSlot, reason: WakeReason = "event"): void {
     if (!slot.progress.isEvicted || this.#stopped || this.definitionOf(slot) === undefined) return;
     slot.progress.becomeBacklog();
@@ -146,12 +154,16 @@ export class CachedRuns {
   }
 
   #enqueue(slot: RunSlot, reason: WakeReason): void {
-    // Only its function knows which step queues such a step occupies.
+    // A step that still runs on a worker counts towards the limits of its step queues, and only the run's function knows which queues those
+    // are. So that run skips the line.
     if (reason === "backlog" && hasStepOnWorker(slot.run)) this.hydrate(slot);
     else this.#woken.add(slot, reason);
   }
 
-  /** Each running step lends room for one of the runs that it waits for. */
+  /**
+   * Hydrates runs that running steps wait for, although the cache is full. Otherwise there would be a deadlock, because the waiting step
+   * keeps its own run in the cache. To bound the excess, a step gets one run, and only if none of its awaited runs is loaded.
+   */
   readonly #loadAwaited = (awaited: Awaited): void => {
     const { runs, slots } = this.#options;
     for (const ids of awaited) {
@@ -163,12 +175,12 @@ export class CachedRuns {
     }
   };
 
-  /** False once the run has ended. */
+  /** False once the run has ended or a snapshot has replaced its slot, either of which can happen while it waits to be hydrated. */
   readonly #isActive = (slot: RunSlot): boolean => this.#options.slots.get(slot.run) === slot;
 
   /**
-   * Called just before this node starts to dispatch steps: queues the backlog, oldest first. Cached runs whose steps would overtake it
-   * are evicted and take their turn. The caller then calls `replayNext`.
+   * Queues the runs of the backlog, oldest first, just before this node starts to dispatch steps. A younger cached run whose steps wait for
+   * a worker is evicted and queued too, because its steps would otherwise overtake the older ones. The caller must then call `replayNext`.
    */
   queueBacklog(slots: Iterable<RunSlot>, isClusterHeld: boolean): void {
     this.#isClusterHeld = isClusterHeld;
@@ -185,7 +197,7 @@ export class CachedRuns {
     }
   }
 
-  /** Continues with the runs that wait to be hydrated. */
+  /** Hydrates as many waiting runs as there is room for. Called when dispatching starts or resumes. */
   replayNext(): void {
     this.#woken.next();
   }
@@ -243,10 +255,11 @@ export class CachedRuns {
     const through = run.lastSeq;
     const isRequested = (): boolean => !this.#stopped && this.#isActive(slot);
     const onRead = (events: readonly RunEvent[]): void => {
-      // Effects follow once the whole batch is in the state, so some of these events may have been read already.
+      // A whole batch is applied before its effects are handled, so an event can be both in the history that was read and in the buffer.
+      // Skip those, or the function would get them twice.
       const later = (slot.buffered ?? []).filter(({ seq }) => seq > through);
       slot.buffered = null;
-      // The definition may have been replaced during the read.
+      // Look the definition up again, because a code reload may have replaced it during the read.
       const executor = this.#executor(slot, this.definitionOf(slot) ?? registered);
       progress.hydrated(run, dispatcher.term !== null);
       for (const event of events) executor.append(event);
@@ -264,18 +277,18 @@ export class CachedRuns {
       executor.append(event);
     } else {
       progress.woken(run, event);
-      // The caller of an update waits for the function.
+      // An update does not wait for room in the cache, because its caller is waiting for the handler's answer.
       if (event.command.type === "Update") this.hydrate(slot);
       else this.hydrateSoon(slot);
     }
   }
 
-  /** Records activity: a turn of the run has drained. */
+  /** Called after each turn of a run, so that the run is not evicted as idle. */
   active(slot: RunSlot): void {
     this.#eviction.active(slot);
   }
 
-  /** With `replay: "always"`, discards the executor and replays the whole history. */
+  /** With `replay: "always"`, replays the run after each new event, so that nondeterministic code shows at once. */
   maybeReplay(slot: RunSlot, executor: RunExecutor): void {
     if (this.#options.settings.replay !== "always" || executor.call.ending !== null) return;
     if (executor.state !== "idle" || executor.consumedThrough <= slot.progress.hydratedThrough)
@@ -283,7 +296,7 @@ export class CachedRuns {
     this.replay(slot, executor);
   }
 
-  /** Discards the executor and replays the whole history. */
+  /** Discards the executor and replays the whole history. Log lines of the events that it had consumed are not written again. */
   replay(slot: RunSlot, executor: RunExecutor): void {
     const logFrom = executor.consumedThrough + 1;
     slot.dropExecutor();
@@ -291,7 +304,7 @@ export class CachedRuns {
     this.hydrate(slot);
   }
 
-  /** The run has ended. */
+  /** Forgets a run that has ended, and gives its room in the cache to the runs that wait. */
   ended(slot: RunSlot): void {
     this.#options.guard.clearSuspicion(slot.run);
     this.#eviction.left(slot);
@@ -299,7 +312,7 @@ export class CachedRuns {
     this.#woken.next();
   }
 
-  /** Called when the state is replaced: drops all executors, whatever they are doing, and all queued history reads. */
+  /** Drops all executors and queued history reads, because they belong to a state that a snapshot has replaced. */
   clear(slots: readonly RunSlot[]): void {
     const { dispatcher } = this.#options;
     invariant(dispatcher.term === null, "the state was replaced under a leader");
@@ -337,7 +350,10 @@ export class CachedRuns {
     return isAnchored(slot, { now: log.machineTimeNow(), runs });
   }
 
-  /** True if the run is anchored, apart from steps that wait for a worker, or waits for the record of a marker, which may never come. */
+  /**
+   * True if the run is anchored, apart from steps that wait for a worker or a step queue. An idle run that is guessing may go too, because
+   * the leader's answer may never be recorded, and the run would then stay cached permanently.
+   */
   #mayEvict(slot: RunSlot): boolean {
     const { log, runs } = this.#options;
     if (slot.executor?.patches?.isGuessing === true)
@@ -357,6 +373,8 @@ export class CachedRuns {
     const { dispatcher, proposals } = this.#options;
     const isBacklog = !this.#isAnchored(slot);
     const seq = run.pauseSeq ?? run.lastSeq;
+    // A run that is still dealing with a throw is not recorded as suspended, because a replay that throws where the run was suspended is
+    // taken to have diverged (execution/open-throws.ts).
     const isFailing = executor.call.throws?.isUnrecorded === true;
     if (isBacklog) dispatcher.backlog.add(slot);
     slot.dropExecutor();
@@ -377,14 +395,16 @@ export class CachedRuns {
   }
 }
 
-/** True for a run out of memory that has work to do. A step that waits for a worker or a step queue is none. */
+/**
+ * True if only the full cache keeps a run from continuing. Loading does not help a run that has no new event and whose steps all wait for a
+ * worker or a step queue.
+ */
 function waitsForMemory(slot: RunSlot): boolean {
   const steps = [...evictedStepsOf(slot)];
   const isQueued = steps.length > 0 && steps.every(({ placement }) => placement.isWaiting);
   return slot.progress.state === "backlog" && (slot.isWoken || !isQueued);
 }
 
-/** A request to read one history. */
 interface HydrationRequest {
   readonly run: ActiveRun;
   readonly through: number;
@@ -393,7 +413,7 @@ interface HydrationRequest {
   readonly onRead: (events: readonly RunEvent[]) => void;
 }
 
-/** Reads by key are synchronous, so after this many the event loop gets a turn. */
+/** Reads by key are synchronous, so after this many, hydration yields to the event loop. */
 const KEYED_READS_MAX = 512;
 
 /**
@@ -429,7 +449,7 @@ export class Hydration {
     this.#tasks = new TaskGroup(options.onError);
   }
 
-  /** Reads events 0 to `through` of a run, unless they are no longer needed. */
+  /** Queues a read of events 0 to `through`. `onRead` is never called if `isRequested` turns false first. */
   read(request: HydrationRequest): void {
     this.#waiting.add(request);
     this.#next();
@@ -468,7 +488,7 @@ export class Hydration {
     let events = await (through < this.#keyedEventsMax
       ? this.#eventsByKey(run, through)
       : this.#eventsIn(historyOf(run, { through })));
-    // The run has ended, and its whole history is stored in the row of its last event.
+    // If the run has ended meanwhile, its history may have been packed into the row of its last event, beyond `through`. Read that.
     if (events.length === 0) events = (await this.#eventsIn(historyOf(run))).slice(0, through + 1);
     if (!isRequested()) return;
     invariant(
@@ -488,7 +508,7 @@ export class Hydration {
     }));
   }
 
-  /** Returns no events if a row is missing. */
+  /** Reads a short history row by row, which is faster than a scan. Returns no events if a row is missing; the caller then scans. */
   async #eventsByKey(run: ActiveRun, through: number): Promise<RunEvent[]> {
     const events: RunEvent[] = [];
     for (let seq = 0; seq <= through; seq += 1) {
@@ -521,9 +541,9 @@ export class Hydration {
 export class RunSlots {
   readonly #runs: ActiveRunSource;
   readonly #byWorkflowId = new ChurnMap<string, RunSlot>();
-  /** Slots of runs that were blocked; some may have resumed since. */
+  /** Slots of runs that were blocked, so that listing them needs no pass over all slots. `blocked` removes the stale entries. */
   readonly #blocked = new ChurnSet<RunSlot>();
-  /** True from the replacement of the state until its active runs are loaded. */
+  /** True while a snapshot is being loaded. `#runs` still has the runs of the replaced state then, so it must not be used. */
   #isCleared = false;
 
   constructor(runs: ActiveRunSource) {
@@ -542,7 +562,6 @@ export class RunSlots {
     return this.#runs.activeRuns();
   }
 
-  /** All slots. */
   values(): Iterable<RunSlot> {
     return this.#byWorkflowId.values();
   }
@@ -559,23 +578,24 @@ export class RunSlots {
     if (known !== undefined) return known;
     const run = this.active(name);
     if (run === undefined) return undefined;
-    // No leader has executed the function beyond the event at which the run was suspended.
+    // No leader has executed the function beyond the event at which the run was suspended. Passing that seq on keeps the steps that are
+    // called after it from being treated as if they might have run already.
     return this.add(run, RunProgress.existing(run, run.suspendedThrough ?? run.lastSeq));
   }
 
-  /** Creates the slot of an active run; `progress` defaults to that of a run which any leader may have executed. */
+  /** Creates the slot of an active run. By default, it is assumed that an earlier leader may have started any of its pending steps. */
   add(run: ActiveRun, progress: RunProgress = RunProgress.existing(run, run.lastSeq)): RunSlot {
     const slot = new RunSlot(run, progress);
     this.#byWorkflowId.set(run.workflowId, slot);
     return slot;
   }
 
-  /** Records that a slot's run is blocked on this node. */
+  /** Adds a run to those that `blocked` lists. */
   nowBlocked(slot: RunSlot): void {
     this.#blocked.add(slot);
   }
 
-  /** Runs that are blocked on this node. */
+  /** Lists the runs that are blocked on this node, and forgets those that have ended or continued since. */
   *blocked(): Iterable<ActiveRun> {
     for (const slot of this.#blocked) {
       if (this.get(slot.run) === slot && slot.executor?.state === "blocked") yield slot.run;
@@ -583,7 +603,6 @@ export class RunSlots {
     }
   }
 
-  /** Removes the slot of a run that has ended. */
   remove(slot: RunSlot): void {
     this.#byWorkflowId.delete(slot.run.workflowId);
   }
@@ -606,13 +625,13 @@ export class RunSlots {
 
 interface CrashLoopRecoveryOptions {
   readonly scheduler: Scheduler;
-  /** True for a run that is hydrated after all others. */
+  /** True if the last crash happened while this run was hydrated. That may be a coincidence, so it goes last, to find out. */
   readonly isBlamed: (run: RunName) => boolean;
-  /** Records the run that is hydrated next; null when all are. */
+  /** Records durably which run is hydrated next, so that a crash can be traced to it. Called with null after the last run. */
   readonly hydrating: (run: RunName | null) => void;
-  /** Hydrates a run. Its slot reports when it has settled. */
+  /** Starts to hydrate a run. The next run follows when this slot has settled. */
   readonly hydrate: (slot: RunSlot) => void;
-  /** False once the run has ended. */
+  /** False for a run that has ended while it was queued, which is then skipped. */
   readonly isActive: (slot: RunSlot) => boolean;
   /** Called when all queued runs are hydrated. */
   readonly done: () => void;
@@ -629,7 +648,7 @@ export class CrashLoopRecovery {
   readonly #waiting = new Set<RunSlot>();
   readonly #last = new Set<RunSlot>();
   #isRunning = false;
-  /** The run that is recorded. */
+  /** The run that is being hydrated, and that a crash would be blamed on; null between two runs. */
   #current: RunSlot | null = null;
 
   constructor(options: CrashLoopRecoveryOptions) {
@@ -638,7 +657,8 @@ export class CrashLoopRecovery {
 
   /** Adds a run, unless it is already queued. */
   add(slot: RunSlot): void {
-    // It is replayed before it has settled. In the queue it would wait for itself forever.
+    // The current run needs another replay before it has settled. That starts at once, because the queue moves only when this run settles,
+    // so the run would wait for itself.
     if (slot === this.#current) {
       this.#options.hydrate(slot);
       return;

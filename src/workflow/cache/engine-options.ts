@@ -1,4 +1,4 @@
-/** Options, settings and listener of an engine. */
+/** The options, settings and listener of WorkflowEngine. They are not in engine.ts, because the parts that it imports need them too. */
 
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { RunView, TargetRun } from "../../machine/run-view.ts";
@@ -38,91 +38,93 @@ export interface EngineListener {
   checkpointSet(run: ActiveRun, key: string, outcome: Outcome): void;
   /** An attempt of a step failed. Another one follows after `retryDelayMs`; null when none does. */
   stepFailed(run: ActiveRun, failed: StepFailed): void;
-  /** An event was appended to the history of a run that continues. */
+  /** An event was appended to a run's history. The run's start and end are reported by `runStarted` and `runEnded` instead. */
   eventAppended(run: ActiveRun, event: RunEvent): void;
   runEnded(ended: RunEndedEffect): void;
-  /** A run has ended while this node leads. Called first, while its slot still has its executor. */
+  /** A run has ended while this node leads. Called before its executor is closed, because the verdict on its messages needs that. */
   endedOnLeader?(ended: RunEndedEffect, slot: RunSlot | undefined): void;
-  /** A run has ended before its function here had consumed the other events. */
+  /**
+   * A run has ended before its function on this node had consumed all earlier events. A graph's function emits events for listeners as it
+   * executes, so it has to be replayed for the missing ones.
+   */
   endedEarly?(run: ActiveRun, progress: RunProgress): void;
   runBlocked(run: ActiveRun, error: Error): void;
   /** An ended run was deleted or dismissed, or what it owes has changed. */
   endedRunChanged?(run: { readonly workflowId: string }): void;
-  /** Ended runs have left work in the outbox that affects other runs. */
+  /** Ended runs have added calls to the outbox, which the leader has to deliver. */
   outboxGrew(): void;
   /** A queue was paused or resumed, or its limits changed. */
   queueChanged(name: string): void;
-  /** The hold of a restored cluster has ended. */
+  /** An operator has released the held cluster. `heldSince` is the machine time at which the hold began. */
   clusterReleased(heldSince: number): void;
-  /** Streams of a run have grown. */
+  /** Chunks were committed to these streams of a run, so readers that wait for more can continue. */
   streamsGrew(run: ActiveRun, names: readonly string[]): void;
-  /** `reason` is "" when none was given. */
+  /** A run was paused. `reason` is the text that came with the pause, or "" if none did. */
   runPaused(run: ActiveRun, reason: string): void;
   runResumed(run: ActiveRun): void;
-  /** Nodes joined, left or moved. */
+  /** Nodes joined, left or changed their address. */
   membersChanged(members: Members): void;
-  /** This node computed a value that differs from the committed one. */
+  /** The function on this node computed a value that differs from the leader's committed one, a sign of nondeterministic code. */
   determinismMismatch(run: ActiveRun, mismatch: DeterminismMismatch): void;
 }
 
-/** Limits and settings of an engine. */
+/** The engine's part of the runtime's options. */
 export interface EngineSettings extends ExecutorSettings {
-  /** Whether the errors of steps are redacted when they are stored and traced. @defaultValue true */
+  /** Whether secrets are removed from the errors of steps before those are stored and traced. @defaultValue true */
   readonly redactErrors?: boolean | undefined;
-  /** Time that turns get in one iteration of the event loop, in ms. */
+  /** Time that turns get in one iteration of the event loop, in ms, so that busy runs do not starve I/O and timers. */
   readonly turnBudgetMs: number;
   /** Maximum number of histories that are read at the same time. */
   readonly hydrationsMax: number;
-  /** Longest history that is read by key instead of by a scan. @defaultValue 0 */
+  /** A history of up to this many events is read row by row, which is faster than a scan for short ones. @defaultValue 0 */
   readonly keyedEventsMax?: number | undefined;
-  /** `always`: a run's function is discarded and replayed after every event that it consumes. */
+  /** `always` replays a run's function after every event, to expose nondeterministic code. `onEviction` is normal operation. */
   readonly replay: "onEviction" | "always";
   readonly idleEvictionMs: number;
-  /** Time after which due work that does not move is reported, in ms. @defaultValue 15 s */
+  /** The leader reports a stall when work that is due has made no progress for this long, in ms. @defaultValue 15 s */
   readonly stallTimeoutMs?: number | undefined;
-  /** Time for which a worker may block its main thread, in ms. @defaultValue 0 */
+  /** Time for which a worker may block its main thread, in ms. An assignment that waits no longer is not a stall. @defaultValue 0 */
   readonly watchdogMs?: number | undefined;
   readonly maxResidentRuns: number;
-  /** Limit on the history bytes of cached runs. @defaultValue no limit */
+  /** Idle runs are evicted when the histories of all cached runs exceed this size. @defaultValue no limit */
   readonly maxResidentBytes?: number | undefined;
   /** Maximum number of steps that this node runs at a time. @defaultValue no limit */
   readonly stepConcurrency?: number | undefined;
-  /** Labels that steps can require with `runOn`. @defaultValue none */
+  /** This node's labels. A step with `runOn` is assigned only to a node that has the label it names. @defaultValue none */
   readonly labels?: readonly string[] | undefined;
-  /** Placement of steps that may run anywhere. @defaultValue "any" */
+  /** How the leader chooses a worker for steps that may run on any node. Tests use "others" to run all remotely. @defaultValue "any" */
   readonly stepPlacement?: "any" | "auto" | "others" | undefined;
-  /** A run fails if its own operations would exceed them. */
+  /** Limits on the size of one run's history. A run fails if its own operations would exceed them. */
   readonly historyLimits: HistoryLimits;
 }
 
 export interface EngineOptions
   extends StepCalls,
     Pick<DispatcherOptions, "childFork" | "checkSettlement" | "admit" | "storedTrace" | "queues"> {
-  /** Id of this node. */
   readonly nodeId: string;
-  /** For running steps on other nodes. @defaultValue there are no other nodes */
+  /** The connection and member list with which nodes assign steps to each other. @defaultValue there are no other nodes */
   readonly steps?: StepDependencies | undefined;
   readonly log: ReplicatedLog;
-  /** The applied state. */
+  /** Reads the rows as of the last applied entry, including changes that are not saved yet. */
   readonly state: StateReader;
   readonly runs: ActiveRunSource;
-  /** Asks another node which runs its steps wait for. Never rejects. */
+  /** Asks a worker which runs its steps wait for, so that a leader with a full cache can load those first. Never rejects. */
   readonly awaitedOn: (nodeId: string) => Promise<Awaited>;
   readonly proposals: Proposals;
-  /** Whether some node has this version of a workflow. */
+  /** Whether some node has this version of a workflow. If none has, the leader fails a run's attempt to start it. */
   readonly knowsWorkflow: (name: string, version: number) => boolean;
-  /** Returns the run that a call would reach; undefined if there is none. */
+  /** Resolves the target of one run's call to another, such as a signal, in the state; undefined if there is no such run. */
   readonly targetRun: (target: TargetRun) => RunView | undefined;
   readonly registry: Registry;
   readonly scheduler: Scheduler;
-  /** Scheduler for background work. */
+  /** Scheduler for periodic work, such as eviction. It is separate so that a test's clock need not wait for these timers. */
   readonly housekeeping: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
-  /** Logger for workflows and steps. @defaultValue `logger` */
+  /** Logger for the lines that users' workflows and steps write. @defaultValue `logger` */
   readonly userLogger?: Logger | undefined;
   readonly settings: EngineSettings;
-  /** @defaultValue nothing is counted */
+  /** Collects durations, such as those of turns, for the metrics. @defaultValue nothing is measured */
   readonly times?: GroupTimes | undefined;
   readonly listener: EngineListener;
   readonly guard: RunGuard;

@@ -1,13 +1,16 @@
 /**
- * Eviction decides which runs leave the cache: those that have been idle for `idleEviction`, and the longest idle ones above
- * `maxResidentRuns` or `maxResidentBytes`.
+ * Eviction decides which runs leave the cache. A periodic sweep evicts those that have been idle for `idleEviction`. A trim evicts further
+ * ones, idle ones first, when `maxResidentRuns` or `maxResidentBytes` is exceeded.
  *
- * A function's memory cannot be measured. Nearly all of it comes from the run's history, so history bytes are counted. That overestimates
- * a function that keeps little of its data, but its replay time still grows with the history.
+ * A function's memory cannot be measured. Nearly all of it comes from the run's history, so history bytes are counted. That overestimates a
+ * function that keeps little of its data, but its replay time still grows with the history.
  *
- * Invariant: only an anchored run is evicted: the state machine knows all its pending operations, and it has nothing to consume and
- * nothing in flight. So the next event restores it to where it was. The exception is a step that waits for a worker: the state does not
- * know it, but the leader's backlog does (leader/backlog.ts).
+ * Invariant: only an anchored run is evicted: the state knows all its pending operations, and it has nothing to consume and nothing in
+ * flight. So an event or a timer in the state will wake it when there is work again. Each node evicts on its own. The leader also records
+ * the run as suspended (RunParked), so that no node needs a slot for it, or replays it after a restart.
+ *
+ * The exception is a run whose steps wait for a worker or a step queue. The state does not know those steps, so the run is evicted into the
+ * backlog (leader/backlog.ts) and not suspended. A follower cannot see whether a step waits, and assumes so if a limit applies to it.
  */
 
 import { hasUnadopted } from "../../machine/adoption.ts";
@@ -26,14 +29,14 @@ import { timedOperation } from "../leader/timers.ts";
 
 export interface EvictionOptions {
   readonly scheduler: Scheduler;
-  /** In ms. */
+  /** A run that has had no turn for this long is evicted even if the cache has room. */
   readonly idleEvictionMs: number;
   readonly maxResidentRuns: number;
-  /** Limit on the history bytes of cached runs. */
+  /** Limit on the total size of the cached runs' histories; Infinity for none. */
   readonly maxResidentBytes: number;
   readonly isAnchored: (slot: RunSlot) => boolean;
   readonly evict: (slot: RunSlot) => void;
-  /** Called after each attempt to get within the limits. */
+  /** Called after each trim, so that waiting runs can take the room that it has made. */
   readonly trimmed: () => void;
 }
 
@@ -49,14 +52,14 @@ const TRIM_AFTER_MS_PER_RUN = 0.02;
 /** A trim stops at this fraction of each limit, so that the next run does not trigger another. */
 const TRIM_TO = 0.95;
 
-/** Tracks cached runs and evicts them. */
+/** Accounts for the size and idle time of cached runs, and chooses which to evict. The `evict` option does the evicting. */
 export class Eviction {
   readonly #options: EvictionOptions;
   readonly #cached = new ChurnSet<RunSlot>();
   readonly #sweepMs: number;
   #bytes = 0;
   #sweeps = 0;
-  /** Number of turns and new runs since the last `trimSoon`. */
+  /** Number of turns and new runs since `trimSoon` last brought a trim forward. It estimates how many runs may have become evictable. */
   #activity = 0;
   #trimAfterMs = TRIM_AFTER_MS;
   #sweepTimer: TimerHandle | null = null;
@@ -68,7 +71,6 @@ export class Eviction {
     this.#sweepMs = Math.max(SWEEP_MIN_MS, Math.ceil(options.idleEvictionMs / SWEEPS));
   }
 
-  /** Number of cached runs. */
   get size(): number {
     return this.#cached.size;
   }
@@ -78,13 +80,13 @@ export class Eviction {
     return !this.#isWithin(1);
   }
 
-  /** Returns the larger of a run's shares of the two limits, in millionths. */
+  /** Returns how much of the cache a run takes, in millionths: by count or by bytes, whichever is more. */
   sharePpmOf({ run }: RunSlot): number {
     const { maxResidentRuns, maxResidentBytes } = this.#options;
     return Math.ceil(1e6 * Math.max(1 / maxResidentRuns, run.historyBytes / maxResidentBytes));
   }
 
-  /** Records that a run has entered the cache, or that its history is being read. */
+  /** Counts a run as cached. Called as soon as its history is being read, so that reads in flight count towards the limits too. */
   entered(slot: RunSlot): void {
     if (this.#stopped) return;
     this.#cached.add(slot);
@@ -94,7 +96,7 @@ export class Eviction {
     this.#armTrim();
   }
 
-  /** Records activity of a run, and its history size. */
+  /** Restarts a run's idle time, and accounts for the growth of its history. */
   active(slot: RunSlot): void {
     slot.activeAt = this.#sweeps;
     this.#activity += 1;
@@ -105,14 +107,16 @@ export class Eviction {
     if (this.#bytes > this.#options.maxResidentBytes) this.#armTrim();
   }
 
-  /** Records that a run has left the cache. */
   left(slot: RunSlot): void {
     this.#cached.delete(slot);
     this.#bytes -= slot.cachedBytes ?? 0;
     slot.cachedBytes = null;
   }
 
-  /** Brings the pending trim forward for a run that waits, if enough has happened to pay for a check of all runs. */
+  /**
+   * Starts the pending trim without its delay, because a run waits for room. A trim may check every cached run, so this requires one turn
+   * or new run for every four cached runs, which keeps the cost per turn constant.
+   */
   trimSoon(): void {
     if (this.#trimTimer === null || this.#activity * 4 < this.#cached.size) return;
     this.#options.scheduler.clearTimeout(this.#trimTimer);
@@ -189,8 +193,8 @@ export class Eviction {
 }
 
 /**
- * True if a run is suspended: it has nothing to do until an event after those it had consumed when it was evicted, or, if it is paused or
- * a queued fork, until it resumes.
+ * True if the state says that a run is suspended: its function has no event to consume after the one at which it was suspended. The
+ * deferred events of a paused run or a queued fork, those after `heldAt`, do not count.
  */
 export function isRecordedAsSuspended(run: ActiveRun): boolean {
   const { suspendedThrough } = run;
@@ -198,23 +202,24 @@ export function isRecordedAsSuspended(run: ActiveRun): boolean {
 }
 
 interface AnchorOptions {
-  /** Machine time in ms. */
+  /** Machine time in ms, to tell whether a retry is already due. */
   readonly now: number;
   readonly runs: ActiveRunSource;
-  /** True for a step that the state need not know. @defaultValue it must know all */
+  /** True for a step that only waits for a worker or a step queue, and so does not prevent eviction. @defaultValue no such exception */
   readonly isOnlyQueued?: (slot: RunSlot, step: Operation) => boolean;
 }
 
-/** True if the state alone can restore a run to where it is. */
+/** True if a run can be evicted safely: nothing is in flight, and the state has all that is needed to wake it. */
 export function isAnchored(slot: RunSlot, { now, runs, isOnlyQueued }: AnchorOptions): boolean {
   const { executor, run } = slot;
   if (executor === null || slot.closures > 0 || !executor.isIdle) return false;
-  // New events wait in the history, and everything else starts when the run resumes.
+  // A paused run consumes no events and starts nothing until a Resume, which wakes it. So only work in flight keeps it cached.
   if (executor.pause.defersEvents) return [...slot.tasks.values()].every((task) => task.isIdle);
-  // The leader ends such a run without a further event, but not while the cluster is held.
+  // If the function has ended and its handlers wait only for signals, the leader is about to end the run, or will once a held cluster is
+  // released. It needs the executor for that, and no event would wake the run.
   const isClosing = run.is("closing") || executor.call.isCalledLate;
   if (isClosing && waitsForSignalsOnly(executor)) return false;
-  // No event follows an adoption.
+  // A fork that still has children to adopt stays cached, because an adoption appends no event that would wake it.
   if (hasUnadopted(run)) return false;
   for (const operation of executor.operations.pending()) {
     const { key, work, stoppedBy } = operation;
@@ -224,7 +229,7 @@ export function isAnchored(slot: RunSlot, { now, runs, isOnlyQueued }: AnchorOpt
       continue;
     const timer = timedOperation(run, key);
     if (timer === undefined || work.type === "assign" || stoppedBy !== null) return false;
-    // A step is anchored only between two attempts, by the retry timer in the state.
+    // A step is anchored only while it waits for a retry that is not due yet, because the retry's timer in the state will wake the run.
     if (work.type === "step" && (timer.attempt === 0 || timer.deadline <= now)) return false;
   }
   return areChildCancelsRequested(slot, executor, runs);

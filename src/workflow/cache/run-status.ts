@@ -1,6 +1,9 @@
 /**
  * RunStatusReader reports the status of active runs on this node: what they wait for, and why they are blocked. `queryRun` queries the
  * function of one.
+ *
+ * A follower's function is guessing if it has passed a marker before the leader's answer was recorded. It may be in the wrong branch, so
+ * nothing that it has computed is reported.
  */
 import type { RunSummary, StepWait } from "../../api/description.ts";
 import { WorkflowNotRegisteredError } from "../../errors/index.ts";
@@ -16,16 +19,16 @@ import type { RunSlot } from "../leader/run-slot.ts";
 import type { AssignedAttempt } from "../worker/assigned-attempt.ts";
 import type { CachedRuns, RunSlots } from "./cached-runs.ts";
 
-/** A run's status on this node. */
+/** What `inspect` finds out about a run. It can differ between nodes, because each executes the function with its own code. */
 export interface RunInspection {
   readonly waitingFor: RunSummary["waitingFor"];
-  /** Why it is blocked here; null if it is not. */
+  /** The error that blocks the run on this node, or says that its definition is missing; null if the run can continue. */
   readonly blockingError: Error | null;
-  /** Keys of the operations that it waits for, in order of creation. */
+  /** Keys of the run's pending operations, in order of creation. */
   readonly keys: readonly string[];
-  /** Seqs of the signals that it has received and not consumed. @defaultValue none */
+  /** Seqs of the signals that the run has received, and no wait or handler has taken. @defaultValue none */
   readonly unconsumed?: readonly number[] | undefined;
-  /** Number of items that have not started, in the maps around its parked steps. @defaultValue 0 */
+  /** Number of items not yet started by the `ctx.map` calls that contain a parked step: the work left behind it. @defaultValue 0 */
   readonly mapItems?: number | undefined;
 }
 
@@ -33,11 +36,11 @@ interface RunStatusReaderOptions {
   readonly slots: RunSlots;
   readonly cachedRuns: CachedRuns;
   readonly registry: Pick<Registry, "get">;
-  /** True once the engine has stopped hydrating runs. */
+  /** True once the engine has stopped. `inspect` must not wait for a hydration then, because none would happen. */
   readonly isStopped: () => boolean;
 }
 
-/** Reads the status of one group's active runs. */
+/** Reads what the state alone cannot tell about active runs. Only `inspect` hydrates a run; the other methods are cheap. */
 export class RunStatusReader {
   readonly #slots: RunSlots;
   readonly #cachedRuns: CachedRuns;
@@ -51,7 +54,6 @@ export class RunStatusReader {
     this.#isStopped = options.isStopped;
   }
 
-  /** Whether this node has a definition. */
   isRegistered({ name, version }: { readonly name: string; readonly version: number }): boolean {
     return this.#registry.get(name, version) !== undefined;
   }
@@ -82,7 +84,6 @@ export class RunStatusReader {
     return this.#slots.get(run)?.executor?.blockedBy ?? null;
   }
 
-  /** Runs that are blocked on this node. */
   blockedRuns(): Iterable<ActiveRun> {
     return this.#slots.blocked();
   }
@@ -90,7 +91,7 @@ export class RunStatusReader {
   /** Returns a run's status and pending operations. Hydrates the run if needed. */
   async inspect(run: RunName): Promise<RunInspection> {
     const waitingFor = this.waitingFor(run);
-    // A run that waits in a queue has nothing to inspect.
+    // A run that waits in a queue has not started anything, so it is not worth loading. In the other two cases it cannot be loaded.
     const isHere = !this.#isStopped() && waitingFor !== "definition" && waitingFor !== "queue";
     const slot = isHere ? this.#slots.wake(run) : undefined;
     if (slot !== undefined) {
@@ -120,7 +121,7 @@ export class RunStatusReader {
   /** Returns the keys of a run's pending operations, if it is cached; otherwise those of its steps in the leader's backlog. */
   pendingKeys(run: RunName): readonly string[] {
     const slot = this.#slots.get(run);
-    // A guess shows nothing; the caller still has the operations in the state.
+    // A guessing function may have created the operations of the wrong branch. The caller still has those that the state knows.
     if (slot?.executor?.patches?.isGuessing === true) return [];
     const pending: Iterable<{ key: string }> =
       slot?.executor?.operations.pending() ?? evictedStepsOf(slot);
@@ -132,20 +133,20 @@ export class RunStatusReader {
 export interface StepsOnNode {
   /** Attempts that run on this node. */
   readonly running: (AttemptProgress & { readonly key: string })[];
-  /** On the leader: replica ids of the workers to which attempts are assigned. */
+  /** On the leader: replica ids of the workers that run attempts of this run, and can be asked for their progress. */
   readonly workers: number[];
   /** On the leader: keys of the steps that have no attempt in flight. */
   readonly waiting: string[];
-  /** On the leader: why the steps that are due have not started. Absent if its version does not report that. */
+  /** On the leader: why the steps that are due have not started. Absent in the answer of a node with an older release. */
   readonly reasons?: [key: string, wait: StepWait, label?: string | undefined][];
 }
 
 /** Maximum number of running attempts that a node reports for one run. */
 const REPORTED_ATTEMPTS_MAX = 100;
-/** Larger details of a heartbeat are not reported. */
+/** A heartbeat with larger details is reported without them, to keep the answer small. */
 const REPORTED_HEARTBEAT_BYTES_MAX = 4096;
 
-/** Builds the report from the leader's tasks and the worker's attempts. */
+/** Describes a run's steps from both roles of this node: its tasks as the leader, and the `assigned` attempts as a worker. */
 export function stepsOnNode(
   slot: RunSlot | undefined,
   assigned: Iterable<AssignedAttempt>,
@@ -173,18 +174,18 @@ export function stepsOnNode(
   return steps;
 }
 
-/** Result of a query. */
+/** The answer of a run's function to a query, or the reason why this node has none. */
 export type QueryResult<T> =
   | { readonly type: "answered"; readonly answer: T }
-  /** The run has ended meanwhile, or the state was replaced: look it up again. */
+  /** The run has ended meanwhile, or a snapshot has replaced the state. The caller must look the run up again. */
   | { readonly type: "moved" }
-  /** This node cannot run it: its definition is missing (null), it is blocked, or it has guessed a marker. */
+  /** This node cannot answer, though another may: the run is blocked, its function is guessing, or else its definition is missing. */
   | { readonly type: "unable"; readonly blockedBy: Error | null; readonly isGuessing?: true };
 
 interface RunQueryOptions<T> {
   readonly slots: RunSlots;
   readonly cachedRuns: CachedRuns;
-  /** Called between two turns. */
+  /** Reads the answer from the executor. Called between two turns, so that it never sees a half-processed event. */
   readonly question: (executor: RunExecutor) => T;
 }
 
@@ -229,7 +230,10 @@ export async function queryRun<T>(
   });
 }
 
-/** True if the function has unconsumed events, because it is in a non-durable await. A paused run answers from its current position. */
+/**
+ * True if a query must keep waiting, because the function has not consumed the events through this seq, as when it awaits something that is
+ * not an operation. A paused run consumes nothing until it is resumed, so it answers from where it is.
+ */
 function isBehind({ executor }: RunSlot, through: number): boolean {
   if (executor?.pause.defersEvents === true) return false;
   return (executor?.consumedThrough ?? -1) < through;

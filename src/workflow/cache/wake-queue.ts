@@ -1,13 +1,15 @@
 /**
- * WakeQueue holds the evicted runs that have work to do, and hydrates them a few at a time while the cache is within its limits. Only a
- * run that a caller or a worker waits for is hydrated without it.
+ * WakeQueue has the evicted runs that have work to do, and hydrates them a few at a time while the cache is within its limits. A signal to
+ * an evicted run, for example, goes from `AppliedEffects` to `CachedRuns.append`, which puts the run here in the state `backlog`. A run
+ * that a caller or a worker needs skips this queue.
  *
- * Runs wait in lanes that take turns. No lane is shared by two workflows, so that a burst of one does not delay the others.
+ * Runs wait in lanes, which are served round-robin. No lane is shared by two workflows, so that a burst of one does not delay the others.
  *
  * A run with a step in flight cannot be evicted, and that step may wait for a run in this queue. Three rules prevent a deadlock:
- * - The leader loads the runs that running steps wait for through their clients.
+ * - While the cache is full, the leader checks four times a second which runs the running steps wait for, and loads one for each step.
  * - The lanes share a reserve beyond the limits, and each lane can use it for at least one run.
- * - If a lane has not moved for {@link STALL_CHECKS} checks, the leader extends that lane's reserve by one run, until the lane is empty.
+ * - A lane that has not moved for {@link STALL_CHECKS} checks has stalled. The leader then extends its reserve by one run, until the lane
+ *   is empty.
  */
 import { Fifo } from "../../util/fifo.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
@@ -22,7 +24,7 @@ export type WakeReason = "backlog" | "step" | "event";
 
 /** Maximum number of runs that are replaying at a time. */
 const REPLAYS_MAX = 64;
-/** Size of the reserve, in millionths of the limits. */
+/** The lanes together may exceed the cache's limits by this much, in millionths: 10%. */
 const RESERVE_PPM = 100_000;
 const CHECK_INTERVAL_MS = 250;
 const STALL_CHECKS = 20;
@@ -30,25 +32,26 @@ const STALL_CHECKS = 20;
 interface WakeQueueOptions {
   readonly scheduler: Scheduler;
   readonly cache: Pick<Eviction, "isFull" | "sharePpmOf" | "trimSoon">;
-  /** False once the run has ended or is in memory. */
+  /** False if a queued run has ended or was hydrated by other means. It is dropped when it reaches the front of its lane. */
   readonly isWaiting: (slot: RunSlot) => boolean;
   readonly hydrate: (slot: RunSlot) => void;
-  /** True during a drain, when the backlog waits: its steps would be held, which keeps their runs in memory. */
+  /** True during a drain. The `backlog` lanes stop then, because their runs could start no steps and would only fill the cache. */
   readonly isDraining: () => boolean;
-  /** False on a follower and in a held cluster, where no step waits for these runs. */
+  /** False on a follower and in a held cluster. The checks for a deadlock are left to a leader that starts steps. */
   readonly isDispatching: () => boolean;
-  /** Called at each check while the cache is full. */
+  /** Hydrates runs that running steps wait for (the first rule above). Called at each check while the cache is full. */
   readonly loadAwaited: () => void;
-  /** Called when a lane first stalls. */
+  /** Warns the operator when a lane first stalls, with the run at its front and the number of runs in it. */
   readonly stalled: (next: RunSlot, waiting: number) => void;
 }
 
 class Lane {
   waiting: Fifo<RunSlot> = new Fifo();
-  /** Share of the cached runs that this lane hydrated beyond the limits. */
+  /** How much of the reserve this lane's cached runs take, in millionths of the cache's limits. */
   usedPpm = 0;
-  /** The lane's reserve after a stall; otherwise 0. */
+  /** After a stall, a limit for `usedPpm` that lets one more run in; otherwise 0. */
   extendedPpm = 0;
+  /** True if the lane has hydrated a run since the last check for stalls. */
   hasMoved = false;
   readonly reason: WakeReason;
 
@@ -57,12 +60,12 @@ class Lane {
   }
 }
 
-/** The runs of one group that wait to be hydrated. */
+/** Decides which woken run is hydrated next, and when. */
 export class WakeQueue {
   readonly #options: WakeQueueOptions;
-  /** By reason and workflow name. */
+  /** One lane for each pair of a `WakeReason` and a workflow name. */
   readonly #lanes = new Map<string, Lane>();
-  /** Lanes with waiting runs; the first has the next turn. */
+  /** The lanes that have waiting runs, in round-robin order: a lane that is served moves to the end. */
   readonly #turns = new Set<Lane>();
   readonly #inReserve = new Map<RunSlot, { readonly lane: Lane; readonly sharePpm: number }>();
   #replays = 0;
@@ -73,7 +76,7 @@ export class WakeQueue {
     this.#options = options;
   }
 
-  /** Appends a run to its lane. Nothing is hydrated before `next`. */
+  /** Appends a run to its lane; further events do not queue it again. The caller must call `next` to start hydrating. */
   add(slot: RunSlot, reason: WakeReason): void {
     if (reason === "event" && slot.isWoken) return;
     slot.isWoken ||= reason === "event";
@@ -84,14 +87,14 @@ export class WakeQueue {
     lane.waiting.add(slot);
   }
 
-  /** Empties the lanes of the backlog, or all. */
+  /** Empties all lanes, or only the `backlog` ones, which a new leader fills again in order. */
   clear(only?: "backlog"): void {
     for (const lane of this.#turns)
       if (lane.reason === (only ?? lane.reason)) lane.waiting = new Fifo();
     this.next();
   }
 
-  /** Records that a run has left the cache. */
+  /** Frees the part of the reserve that a run took, if any, when the run leaves the cache. */
   left(slot: RunSlot): void {
     const used = this.#inReserve.get(slot);
     if (used === undefined) return;
@@ -101,7 +104,7 @@ export class WakeQueue {
 
   /** Hydrates as many runs as there is room for. */
   next(): void {
-    // A lane that is added again comes up again in this loop.
+    // A Set's iterator also visits entries that are added meanwhile, so this loop goes round until every lane is empty or has no room.
     for (const lane of this.#turns) {
       const slot = this.#firstOf(lane);
       if (slot !== undefined && !this.#hasRoom(lane)) continue;
@@ -145,7 +148,8 @@ export class WakeQueue {
       lane.usedPpm += sharePpm;
     }
     hydrate(slot);
-    // A blocked run stays in the cache, but its function does not.
+    // A run that needs no replay was blocked at once. A blocked run is never evicted, so its part of the reserve is freed, here and below.
+    // Otherwise its lane would lose that part permanently.
     if (slot.isSettled()) return this.left(slot);
     this.#replays += 1;
     slot.whenSettled(() => {

@@ -24,19 +24,18 @@ import { readStart } from "../leader/run-ends.ts";
 import { RetentionScan, type RetentionScanOptions } from "./retention-scan.ts";
 import { StartQueues, type StartQueuesOptions } from "./start-queues.ts";
 
-/** Dependencies of all background jobs. */
 interface BackgroundJobsOptions
   extends OutboxPumpOptions,
     Omit<RetentionScanOptions, "machine" | "registry">,
     StartQueuesOptions,
     ScheduleUpgradesOptions {
-  /** Scheduler for background work that no caller waits for. */
+  /** Scheduler for the retention scan. It is separate so that a test's clock need not wait for that periodic timer. */
   readonly housekeeping: Scheduler;
 }
 
-/** The background jobs of one group. */
+/** Owns the jobs. Every node has them, but they propose commands only while it leads. */
 export class BackgroundJobs {
-  /** Must be notified of every change to a run. */
+  /** Admits queued runs. The owner must pass it every start, event and end of a run, because it lists the runs only once per term. */
   readonly starts: StartQueues;
   readonly schedules: ScheduleUpgrades;
   readonly retention: RetentionScan;
@@ -53,12 +52,12 @@ export class BackgroundJobs {
     this.retention = new RetentionScan({ ...options, scheduler: options.housekeeping });
   }
 
-  /** Called once the state is loaded. */
+  /** Starts the periodic retention scan, on followers too. The state must be loaded. */
   start(): void {
     this.retention.start();
   }
 
-  /** Called when this node leads in `term` and has applied all earlier entries. */
+  /** Starts the jobs when this node leads and has applied all earlier entries. In a held cluster, `clusterReleased` does that later. */
   leads(term: number): void {
     if (this.#term() === null) return;
     this.checkOutbox();
@@ -67,8 +66,8 @@ export class BackgroundJobs {
   }
 
   /**
-   * Called when the hold has ended. The leader empties the outbox before it calls `dispatch`, so that the children of a run that was
-   * terminated during the hold start no step.
+   * Starts the jobs when a held cluster is released. The outbox is emptied before `dispatch` lets steps start: if a run was terminated
+   * during the hold, the calls that end its children are still in there, and those children must start no step.
    */
   clusterReleased(dispatch: () => void): void {
     const term = this.#term();
@@ -82,7 +81,7 @@ export class BackgroundJobs {
     this.checkOutbox();
   }
 
-  /** Called when ended runs have added rows to the outbox. */
+  /** Delivers whatever is in the outbox, if this node leads. */
   checkOutbox(): void {
     this.#outbox.wake();
   }
@@ -94,8 +93,8 @@ export class BackgroundJobs {
   }
 }
 
-// The outbox holds what ended runs still have to do to other runs. The leader proposes its rows one page at a time, which bounds the work
-// per log entry however many runs have ended.
+// The outbox has the calls that ended runs still have to make to other runs. The leader proposes its rows one page at a time, which bounds
+// the work per log entry however many runs have ended.
 
 interface OutboxPumpOptions {
   readonly state: StateReader;
@@ -105,14 +104,14 @@ interface OutboxPumpOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/** Empties the outbox of one group. */
+/** Proposes Deliver commands, one at a time, until the outbox is empty. */
 class OutboxPump {
-  /** Called once, when delivery next stops. */
+  /** Called once when delivery next stops, because the outbox is empty or a page was not committed. `clusterReleased` waits for that. */
   onIdle: (() => void) | null = null;
   readonly #options: OutboxPumpOptions;
   readonly #tasks: TaskGroup;
   #isRunning = false;
-  /** True if rows may have been added since the last scan. */
+  /** True if rows may have been added since the last scan began. Delivery then scans again, so that it misses none. */
   #isWoken = false;
 
   constructor(options: OutboxPumpOptions) {
@@ -165,30 +164,30 @@ class OutboxPump {
   }
 }
 
-// Switches schedules to the current rules once all members can replay those. The leader sends a signal to each schedule that is not marked
-// as switched, so the switch is an event in its history. A lost signal is sent again by the next leader; a repeated one has no effect.
+// A schedule is a long-lived run, which would otherwise keep the behaviour of the replay rules that it started with. Once all members know
+// newer rules, the leader tells it to switch by a signal. That is an event in its history, so every replay switches at the same point. The
+// schedule marks itself as switched in an attribute. The next leader resends a lost signal; a repeated one has no effect.
 
-/** Dependencies of `ScheduleUpgrades`. */
 interface ScheduleUpgradesOptions {
   readonly machine: () => Machine;
   readonly state: StateReader;
   readonly proposals: Proposals;
   readonly ids: IdSource;
-  /** Null unless this node leads. */
+  /** The term in which to propose; null if this node does not lead, or the cluster is held. */
   readonly term: () => number | null;
 }
 
-/** The upgrades of one group's schedules. */
+/** Sends the signal to the schedules that are on older rules. */
 class ScheduleUpgrades {
   readonly #options: ScheduleUpgradesOptions;
-  /** The term and the rules for which all active runs were checked. */
+  /** The term and rules of the last `check`, so that the pass over all active runs is repeated only when one of them changes. */
   #checked = "";
 
   constructor(options: ScheduleUpgradesOptions) {
     this.#options = options;
   }
 
-  /** Checks all schedules, once in a term. Called when this node starts to lead, and when the members' level may have risen. */
+  /** Signals all schedules on older rules. Called when this node starts to lead, and when the members' command level may have risen. */
   check(): void {
     const term = this.#options.term();
     if (term === null) return;
@@ -200,7 +199,7 @@ class ScheduleUpgrades {
     for (const run of machine.activeRuns()) this.runStarted(run);
   }
 
-  /** Sends the signal if the run is a schedule that needs it. */
+  /** Signals a run if it is a schedule that has neither started with nor switched to the newest rules that all members know. */
   runStarted(run: ActiveRun): void {
     if (run.workflowName !== SCHEDULE_WORKFLOW) return;
     const { state, proposals, ids } = this.#options;
@@ -224,7 +223,7 @@ class ScheduleUpgrades {
     proposals.propose(command, term, "engine", NO_OWNER);
   }
 
-  /** The newest rules of schedules that all members know; null for the first. */
+  /** Returns the newest rules to which schedules can switch, given the members' command level; null if some member knows neither. */
   #rulesOfAll(): 2 | 3 | null {
     const { machine, proposals } = this.#options;
     const level = Math.min(proposals.knownLevel, levelOfAll(machine().members().members));

@@ -4,6 +4,10 @@
  *
  * Machine time follows a wall clock that can jump, but the deadlines of retrying callers do not. So a request id is removed only when it
  * is old enough by this node's monotonic clock, too.
+ *
+ * Terms: the dedupe window is the time for which a caller may repeat a request id. A run is deleted early if it goes before its retention
+ * has passed, because there are more than `endedRunsMax` ended runs; those retained forever do not count towards that limit. A run's
+ * retention is raised if the deployed code gives its workflow a longer one than the run has stored.
  */
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { Machine } from "../../machine/machine.ts";
@@ -28,14 +32,14 @@ import type { Proposals } from "../leader/proposals.ts";
 
 export interface RetentionScanOptions {
   readonly state: StateReader;
-  /** Returns the current state machine. */
+  /** A function, because a snapshot replaces the machine. */
   readonly machine: () => Pick<
     Machine,
     "endedRuns" | "machineTime" | "foreverChanges" | "members" | "published" | "findRun"
   >;
   readonly proposals: Proposals;
   readonly scheduler: Scheduler;
-  /** The log clock in ms. The state machine's own clock does not advance while the log is idle. */
+  /** The machine time that a new entry would get, in ms. The machine's own clock stops while the log is idle, so nothing would expire. */
   readonly machineTimeNow: () => number;
   readonly retention: Retention;
   readonly registry: Pick<Registry, "get" | "published">;
@@ -45,43 +49,45 @@ export interface RetentionScanOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/** Interval between scans that find nothing, in ms. It is shorter if the retention is short. */
+/** Bounds of the pause after a scan that found nothing, in ms. Between them, `SCANS` determines the pause. */
 const INTERVAL_MAX_MS = 60_000;
 const INTERVAL_MIN_MS = 1000;
-/** Number of scans within the shortest retention period. */
+/** Scans per retention period or dedupe window, whichever is shorter, so that data is removed about a quarter of that late at most. */
 const SCANS = 4;
-/** Time between warnings about runs that are deleted before their time, in ms. */
+/** Minimum time between warnings about early deletions, in ms. A busy cluster would otherwise warn at every scan. */
 const WARNING_INTERVAL_MS = 3_600_000;
 
 /**
- * The applied machine time at one moment. Everything with an earlier machine time was applied by then, because machine time never
- * decreases.
+ * Links the two clocks: at the monotonic time `at`, this node had applied everything before `machineTime`. So once a mark is a dedupe
+ * window old, all earlier requests really are that old, however the wall clock has jumped.
  */
 interface Mark {
-  /** Monotonic, in ms. */
   readonly at: number;
   readonly machineTime: number;
 }
 
 type Run = Pick<ActiveRun, keyof KeptRun | "workflowName" | "workflowVersion">;
 
-/** Scans one group periodically. */
+/** Proposes Retire commands while this node leads. On a follower it only collects marks. */
 export class RetentionScan {
-  /** Number of runs that this node has deleted before their time, because there were too many. */
+  /** Number of runs that this node has deleted early, for the metrics. */
   deletedEarly = 0;
   readonly #options: RetentionScanOptions;
   readonly #intervalMs: number;
   readonly #tasks: TaskGroup;
   readonly #forever: ForeverRuns;
-  /** Oldest first. All but the first are within the dedupe window. */
+  /** One mark per pause between scans, oldest first. Of those older than the dedupe window, only the newest is needed and kept. */
   readonly #marks: Mark[] = [];
-  /** Of the last such run: its age in ms, and the machine time at which it would have expired. */
+  /** For `deletedAfterMs`: the age of the run that was last deleted early, and the machine time at which it would have expired. */
   #lastEarly = { ageMs: 0, expiresAt: 0 };
-  /** Ended runs that the deployed code retains permanently, and the state does not yet. `basis` is the term and that code. */
+  /**
+   * Ended runs whose retention is raised to forever, and which the next Retire commands record as such. `basis` identifies the term and the
+   * definitions for which `#findRaised` searched. Null if there is no valid search.
+   */
   #raised: { basis: string; runs: KeptRun[]; retentionOf: (run: Run) => unknown } | null = null;
   #warnedAt = -Infinity;
   #timer: TimerHandle | null = null;
-  /** Stops waiting for the pending proposal. */
+  /** Stops waiting for the pending proposal, so that `close` does not hang on a command that cannot be committed. */
   #cancelWait: () => void = () => {};
 
   constructor(options: RetentionScanOptions) {
@@ -92,18 +98,20 @@ export class RetentionScan {
     this.#intervalMs = Math.min(INTERVAL_MAX_MS, Math.max(INTERVAL_MIN_MS, shortest / SCANS));
   }
 
-  /** The age at which the last run was deleted before its time, in ms; null once that run would have expired. */
+  /**
+   * The age in ms of the run that was last deleted early, which shows an operator how long runs are really retained. Null if there is none,
+   * or that run would have expired by now anyway.
+   */
   get deletedAfterMs(): number | null {
     const { ageMs, expiresAt } = this.#lastEarly;
     return this.#options.machineTimeNow() < expiresAt ? ageMs : null;
   }
 
-  /** Starts scanning. */
   start(): void {
     if (!this.#tasks.closed) this.#arm();
   }
 
-  /** Called on the leader for an ended run, which may have started before its retention was raised. */
+  /** Adds an ended run to `#raised` if its retention is raised to forever. Also called for each run that ends after the search. */
   runEnded(run: Run): void {
     if (run.retentionMs === FOREVER_MS || this.#raised?.retentionOf(run) !== FOREVER_MS) return;
     const { workflowId, runNumber, runId } = run;
@@ -164,7 +172,7 @@ export class RetentionScan {
       );
     const { endedRuns } = machine();
     const machineTime = this.#options.machineTimeNow();
-    // Requests before this machine time are old enough to remove.
+    // Without a mark that is old enough, this node cannot tell the real age of request ids, so 0 lets none of them expire.
     const repeatedBefore = this.#newestExpiredMark()?.machineTime ?? 0;
     const isOverLimit = endedRuns > retention.endedRunsMax;
     const foreverRuns = isOverLimit ? await this.#forever.count(machine()) : 0;
@@ -190,7 +198,7 @@ export class RetentionScan {
   /** Resolves with true if the command was committed. */
   async #propose(retire: Retire | null, now: number): Promise<boolean> {
     const { proposals, term } = this.#options;
-    // The plan is valid for one term only: the next leader makes its own.
+    // Drop the command if the term ended during the scan, because another leader may have changed the rows that it was planned from.
     if (retire === null || term() !== now || this.#tasks.closed) return false;
     return new Promise((resolve) => {
       this.#cancelWait = () => {
@@ -205,7 +213,11 @@ export class RetentionScan {
     });
   }
 
-  /** Finds the runs that are raised to "forever" before they count towards the limit. Reads all others, so only once for a term and code. */
+  /**
+   * Finds the ended runs whose retention is raised to forever. Until the state records that, they count towards `endedRunsMax` and get
+   * other runs deleted early. The search reads every run that can expire, so it is made only above that limit, and once for each term and
+   * set of definitions.
+   */
   async #findRaised(term: number): Promise<void> {
     const { state, machine, retention } = this.#options;
     const forever = this.#deployed().filter(({ retentionMs }) => retentionMs === FOREVER_MS);
@@ -233,8 +245,9 @@ export class RetentionScan {
   }
 
   /**
-   * Returns the retention that the deployed code gives each run. That of the newest version applies to one that has none, or is gone from
-   * the code, because all versions share their ids. The leader may lack the workflow, so the longest on any member counts.
+   * Returns a function that gives a run's retention under the deployed code. If the run's version sets none or is not registered, that of
+   * the workflow's newest version applies, because all versions share their workflow ids. The leader may lack the workflow, so the longest
+   * retention on any member counts.
    */
   #retentions(): (run: Pick<Run, "workflowName" | "workflowVersion">) => number | null | undefined {
     const { registry, retention } = this.#options;
@@ -268,12 +281,13 @@ export class RetentionScan {
 }
 
 /**
- * Counts the ended runs of one group that are retained permanently. They are stored in order of their end, so each is counted once,
- * unless a caller has deleted one, a raised retention has added one, or a snapshot has replaced the machine.
+ * Counts the ended runs that are retained forever, which are exempt from `endedRunsMax`. Their rows are ordered by end time, so each count
+ * reads only the new ones. It starts over when older rows may have changed: a caller has deleted such a run, a raised retention has added
+ * one, or a snapshot has replaced the machine.
  */
 class ForeverRuns {
   readonly #state: StateReader;
-  /** Number of those that ended before `#countedBefore`, a machine time in ms. */
+  /** Number of such runs that ended before the machine time `#countedBefore`, from which the next count continues. */
   #counted = 0;
   #countedBefore = 0;
   #basis: { readonly machine: object; readonly foreverChanges: number } | null = null;
@@ -282,7 +296,7 @@ class ForeverRuns {
     this.#state = state;
   }
 
-  /** Returns their number. More runs may end at or after `machineTime`, but none before it. */
+  /** Returns the number of runs retained forever. Those that ended at the current machine time are not cached, because more may follow. */
   async count(machine: Pick<Machine, "machineTime" | "foreverChanges">): Promise<number> {
     const { machineTime, foreverChanges } = machine;
     if (this.#basis?.machine !== machine || this.#basis.foreverChanges !== foreverChanges) {

@@ -1,9 +1,14 @@
 /**
  * Admits queued runs while this node leads: proposes an Admit for the next runs in order, as long as the limits of their queue allow.
  *
- * The state machine stores and counts which runs wait, which are admitted, and when they started. A queue has at most one Admit in flight,
- * so those counts are complete and no limit is exceeded, even across leader changes. Only the order of the waiting runs is kept here.
- * The position in the cycle of ten starts is stored too: otherwise frequent restarts could keep the oldest run waiting forever.
+ * The state machine stores and counts which runs wait, which are admitted, and when they started. A queue has at most one Admit of runs in
+ * flight, so those counts are complete and no limit is exceeded, even across leader changes. Only the order of the waiting runs is kept
+ * here.
+ *
+ * Starts go by priority, but in each cycle of ten the last goes to the oldest run, so that low priorities do not starve. The position in
+ * that cycle is stored too: otherwise frequent restarts could keep the oldest run waiting forever.
+ *
+ * A key in this file is a run's `queueKey`, such as a customer id. A queue can limit concurrency and rate for each key.
  */
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { Machine } from "../../machine/machine.ts";
@@ -42,39 +47,41 @@ export interface StartQueuesOptions {
   readonly machineTimeNow: () => number;
 }
 
-/** Limits of a queue that no definition names any more. */
+/** Used for a queue that no definition names any more, so that the runs left in it still start. */
 const NO_LIMITS: QueueLimits = Object.freeze({});
-/** Every tenth start goes to the run that has waited longest. */
+/** Every tenth start goes to the run that has waited longest, whatever its priority, so that no run starves. */
 const OLDEST_EVERY = 10;
 
 /** The leader's in-memory data for a queue. */
 interface LeaderQueue {
   readonly name: string;
   readonly waiting: WaitingRuns;
-  /** Rate-limited keys, by the machine time at which they have capacity again. */
+  /** Keys that are skipped because of their rate limit, by the machine time at which the timer releases them. */
   readonly dueKeys: MinHeap<string>;
-  /** Runs whose definition this node does not have. */
+  /** Runs that were passed over because this node lacks their definition. `definitionAdded` queues them again. */
   homeless: ActiveRun[];
+  /** Counts admissions. Modulo `OLDEST_EVERY`, it is the position in the cycle. */
   starts: number;
+  /** True while an Admit is in flight. The state's counts lack its runs, so no further runs may be chosen. */
   isInProgress: boolean;
   /** Machine time at which the rate limit allows a start again; Infinity if the queue does not wait for that. */
   dueAt: number;
 }
 
-/** The queues of one group. */
+/** Chooses the runs to admit. Its data is rebuilt from the state in each term, and is empty on a follower. */
 export class StartQueues {
   readonly #options: StartQueuesOptions;
   readonly #queues = new Map<string, LeaderQueue>();
-  /** Names of the queues that have changed since the last check. */
+  /** Names of the queues for `admitChanged` to check. They are collected so that all changes of a batch lead to one Admit per queue. */
   readonly #changed = new Set<string>();
   /** Delayed runs, by the machine time at which they enter their queues. */
   #delayed = new MinHeap<ActiveRun>();
   /**
-   * Runs whose start time was moved by later starts, with the machine time of their next check. One entry per run, however many starts
-   * there are.
+   * Debounced runs, whose start time moves with each further start call, and the time of their valid entry in `#delayed`. A move to a later
+   * time adds no entry; the run is delayed again when its entry is due. So the heap does not grow with the number of calls.
    */
   readonly #moved = new Map<ActiveRun, number>();
-  /** Machine times at which to check whether the stored keys of a queue's starts have expired. */
+  /** By queue name, the machine time at which `#expireKeys` is due. */
   readonly #expiries = new Map<string, number>();
   #term: number | null = null;
   #isClosed = false;
@@ -85,12 +92,12 @@ export class StartQueues {
     this.#options = options;
   }
 
-  /** Called when this node leads in `term` and has applied all earlier entries. */
+  /** Rebuilds the queues from the state and starts admitting. Called when this node leads and has applied all earlier entries. */
   startTerm(term: number): void {
-    // A closing node can still become the leader while it finishes its writes.
+    // A closing node can still be elected while it finishes its writes. It must not admit runs or set a timer then.
     if (this.#isClosed) return;
     this.#term = term;
-    // Oldest first, so that each run keeps its position.
+    // The runs come oldest first, so they wait in the same order as under the previous leader.
     for (const run of this.#options.machine().activeRuns()) this.#enqueue(run);
     for (const queue of this.#queues.values()) {
       const cycle = readValue(
@@ -104,7 +111,7 @@ export class StartQueues {
     this.admitChanged();
   }
 
-  /** Called when this node stops leading. Idempotent. */
+  /** Forgets everything when this node stops leading, because `startTerm` rebuilds it. Idempotent. */
   end(): void {
     this.#term = null;
     this.#queues.clear();
@@ -129,7 +136,8 @@ export class StartQueues {
 
   eventAppended(run: ActiveRun, { command, machineTime }: RunEvent): void {
     if (this.#term === null) return;
-    // A later start has moved the start time. Otherwise the run is already queued.
+    // A further RunStart debounces the run. It moves the start time, unless that has passed and the run is in its queue already. A resumed
+    // run is queued again too, because it may have been dropped from the queue while it was paused.
     const isMoved =
       command.type === "RunStart" && (run.pending(START_KEY)?.deadline ?? 0) >= machineTime;
     if (isMoved || command.type === "Resume") this.#enqueue(run, true);
@@ -142,7 +150,7 @@ export class StartQueues {
     this.#changed.add(place.queue);
   }
 
-  /** Called when a queue was paused or resumed, or its limits changed. */
+  /** Called when a queue was paused or resumed, or its limits changed. Keys that were skipped may have capacity under the new limits. */
   queueChanged(name: string): void {
     if (this.#term === null) return;
     this.#queues.get(name)?.waiting.releaseAll();
@@ -240,7 +248,10 @@ export class StartQueues {
     this.#propose(queue, { runs, usedUp, windowMs: windowOf(limits), nextInCycle });
   }
 
-  /** Chooses the next runs, as many as the limits allow. `usedUp`: keys whose last capacity these runs take. */
+  /**
+   * Chooses the next runs, as many as the limits allow. `usedUp` has the keys whose last capacity these runs take. Those are skipped until
+   * the Admit has settled, because only then does the state show when they have capacity again.
+   */
   #choose(
     queue: LeaderQueue,
     view: QueueView,
@@ -250,7 +261,7 @@ export class StartQueues {
     const now = this.#options.machineTimeNow();
     const { available, dueAt } = queueCapacity(view, limits, now);
     queue.dueAt = dueAt;
-    // A run that was paused may be queued twice.
+    // A set, because a run that was paused and resumed may be in the queue twice, and must be admitted once.
     const runs = new Set<ActiveRun>();
     const usedUp: string[] = [];
     const ofKeys = new Map<string, number>();
@@ -298,7 +309,7 @@ export class StartQueues {
     const proposalSettled = ({ type }: ProposalOutcome): void => {
       if (this.#queues.get(queue.name) !== queue) return;
       queue.isInProgress = false;
-      // The state's counts for these keys are up to date again.
+      // The state's counts are complete again, so the next `#choose` can tell whether these keys have capacity, or when they will.
       for (const key of usedUp) queue.waiting.release(key);
       if (type !== "committed") for (const run of runs) this.#enqueue(run);
       this.#changed.add(queue.name);
@@ -316,8 +327,8 @@ export class StartQueues {
   }
 
   /**
-   * Keys may name customers, and only an Admit removes expired starts, so an idle queue gets one
-   * without runs. Unless `mayPropose`, this only plans the check.
+   * Removes the start times that the state stores for rate limits per key, once they have expired, because their keys may name customers.
+   * Only an Admit removes them, so an idle queue gets an Admit without runs. If `mayPropose` is false, this only schedules the check.
    */
   #expireKeys(name: string, mayPropose: boolean): void {
     const { machine, registry, proposals, machineTimeNow } = this.#options;
@@ -333,7 +344,7 @@ export class StartQueues {
       return;
     }
     const command = encodeCommand({ type: "Admit", queue: name, runs: [], windowMs });
-    // One Admit removes a bounded number of starts.
+    // Check again after the commit, because one Admit removes only a bounded number of start times.
     const proposalSettled = ({ type }: ProposalOutcome): void => {
       if (type === "committed") this.#expireKeys(name, false);
       this.#arm();
@@ -354,7 +365,7 @@ export class StartQueues {
     const { scheduler, machineTimeNow } = this.#options;
     const leftMs = Math.max(1, first - machineTimeNow());
     this.#timerAt = first;
-    // Process timers do not advance while the host is suspended.
+    // Wake up at least every `clockCheckMs`, because timers stop while the computer sleeps, and a long one would then fire too late.
     this.#timer = scheduler.setTimeout(
       () => {
         this.#onTimer();
@@ -396,7 +407,10 @@ export class StartQueues {
   }
 }
 
-/** Returns the position in the cycle to store with an Admit. A queue in which no run has to wait stores nothing. */
+/**
+ * Returns the position in the cycle, from 1, to store with an Admit; an Admit that empties the queue resets it. Returns undefined if all
+ * runs are admitted at the first try, which saves a write in a queue that is not congested.
+ */
 function cycleAfter(
   { starts }: LeaderQueue,
   { view, admitted }: { readonly view: QueueView; readonly admitted: number },
@@ -419,7 +433,6 @@ function queueCapacity(view: QueueView, limits: QueueLimits, now: number): Start
   return capacityFor(concurrency - view.running, { rate, now, starts: view.startsOf(null) });
 }
 
-/** Returns the capacity for one key. */
 function keyCapacity(
   { running }: QueueCounts,
   options: {
@@ -442,18 +455,18 @@ function capacityFor(
   },
 ): StartCapacity {
   const { rate, now, starts } = options;
-  // No timer is needed: the end of a run triggers a check.
+  // Without a rate limit, or at the concurrency limit, only the end of a run makes room. That triggers a check, so no timer is needed.
   if (rate === undefined || freeSlots <= 0) return { available: freeSlots, dueAt: Infinity };
   const available = Math.min(freeSlots, starts.capacityAt(now, rate));
   return { available, dueAt: available > 0 ? Infinity : starts.nextAt(rate) };
 }
 
-/** Returns how long start times must be retained, in ms; 0 if not at all. */
+/** Returns how long the state must retain start times to enforce the rate limits, in ms; 0 if there are none. */
 function windowOf({ rate, keyRate }: QueueLimits): number {
   return Math.max(rate?.perMs ?? 0, keyRate?.perMs ?? 0);
 }
 
-/** The next run to start. */
+/** A candidate for admission, with the key whose limits the caller still has to check. */
 interface NextStart {
   readonly run: ActiveRun;
   readonly key: string;
@@ -471,10 +484,11 @@ interface NextStart {
 export class WaitingRuns {
   readonly #waits: (run: ActiveRun) => boolean;
   readonly #byPriority = new Map<number, Level>();
-  /** The highest priority first. */
+  /** The priorities that have waiting runs, highest first. They are added negated, because this is a min-heap. */
   readonly #levels = new MinHeap<Level>();
+  /** The key queues by the start time of their first run, to find the oldest run across all priorities. */
   readonly #ages = new MinHeap<KeyQueue>();
-  /** The queues of deferred keys. */
+  /** For each deferred key, its queues (one per priority) that were set aside, and that `release` puts back. */
   readonly #deferred = new ChurnMap<string, KeyQueue[]>();
 
   /** `waits` returns false for a run that has started, has ended, or now waits for something else. */
@@ -482,7 +496,7 @@ export class WaitingRuns {
     this.#waits = waits;
   }
 
-  /** Adds a run. A run that is added again gets its original position. */
+  /** Adds a run in order of start time, so a run that is added again, as after a pause, gets its original position. */
   add(
     run: ActiveRun,
     { key, priority }: { readonly key: string; readonly priority: number },
@@ -526,7 +540,6 @@ export class WaitingRuns {
     for (const keyQueue of keyQueues) this.#enter(keyQueue);
   }
 
-  /** Releases all keys. */
   releaseAll(): void {
     for (const key of this.#deferred.keys()) this.release(key);
   }
@@ -546,7 +559,7 @@ export class WaitingRuns {
     return keyQueue;
   }
 
-  /** Adds a key's queue to the round-robin order and the heaps. */
+  /** Makes a key's queue visible to `next`, both by priority and by age, unless it is empty. */
   #enter(keyQueue: KeyQueue): void {
     const { level, first } = keyQueue;
     if (first === undefined) {
@@ -582,7 +595,7 @@ export class WaitingRuns {
       const { startedAt } = keyQueue.first ?? {};
       if (isReady && startedAt === this.#ages.lowest) return keyQueue;
       this.#ages.take();
-      // Its oldest run has been removed since.
+      // Heap entries are not updated when runs are taken, so this one may be stale. Insert it again under its present first run.
       if (isReady && startedAt !== undefined) this.#ages.add(startedAt, keyQueue);
       else keyQueue.isInAges = false;
       this.#maybeForget(keyQueue);
@@ -621,7 +634,7 @@ interface Level {
   readonly byKey: ChurnMap<string, KeyQueue>;
   /** Round-robin order of the keys. */
   readonly turns: Fifo<KeyQueue>;
-  /** True while it is in the heap of levels. */
+  /** True while this level is in `WaitingRuns.#levels`, so that it is not added twice. */
   isInLevels: boolean;
 }
 
@@ -629,9 +642,9 @@ interface Level {
 class KeyQueue {
   readonly key: string;
   readonly level: Level;
-  /** True while it is in its level's round-robin order. */
+  /** True while this queue is in `level.turns`, so that it is not added twice. */
   isInTurn = false;
-  /** True while it is in the heap ordered by oldest run. */
+  /** True while this queue is in `WaitingRuns.#ages`, so that it is not added twice. */
   isInAges = false;
   #first: ActiveRun | undefined = undefined;
   /** The runs after the first; null if there are none. */

@@ -25,7 +25,7 @@ import { LONG_RUNNING_MS, type OwnAttempt } from "../leader/long-attempts.ts";
 import type { RunSlot } from "../leader/run-slot.ts";
 import { failedOutcome, stepOutcome } from "../leader/task.ts";
 
-/** Dependencies shared by all attempts. */
+/** The node's services, and the random numbers for the jitter of retry delays. */
 export interface AttemptDependencies extends StepNode {
   readonly random: Random;
 }
@@ -35,7 +35,7 @@ export interface AskingLeader {
   readonly term: number;
   /** The leader's replica id, to which reports are sent. */
   readonly leaderId: number;
-  /** This node's replica id, as the leader knows it. */
+  /** This node's replica id, as the leader knows it. Reports carry it, so that the leader can tell which worker sent them. */
   readonly replicaId: number;
 }
 
@@ -43,24 +43,27 @@ export interface AssignedAttemptOptions {
   readonly dependencies: AttemptDependencies;
   readonly assignment: StepAssignment;
   readonly leader: AskingLeader;
-  /** Deadline for starting, on the monotonic clock; Infinity if it has already started. */
+  /**
+   * Monotonic time at which the leader's lease ends. The attempt must not start later, because a new leader may have assigned the step
+   * elsewhere. Infinity for an attempt that is already running (`adopt`).
+   */
   readonly untilMs: number;
   /** Sends a report to the leader. */
   readonly report: (attempt: AssignedAttempt, what: ReportedEnd, tookMs: number) => void;
-  /** Called when the attempt has ended or will never start. */
+  /** Called once, when the attempt has ended or will never start, so that the worker can free its capacity. */
   readonly ended: () => void;
 }
 
-/** The run and step of a started attempt. */
+/** What the retry decision needs to know of a started attempt if its function throws. */
 interface Started {
   readonly run: RunName;
   readonly work: StepWork;
 }
 
-/** An attempt that this node runs for a leader. */
+/** An assignment from its arrival on. It outlives the function's call, so that a leader can ask for the result again. */
 export class AssignedAttempt implements AttemptOwner {
   readonly #options: AssignedAttemptOptions;
-  /** The latest assignment from the leader that waits for it. */
+  /** Replaced when a new leader takes the attempt over, because a leader ignores reports that do not match its own assignment. */
   #assignment: StepAssignment;
   #leader: AskingLeader;
   readonly #arrivedAt: number;
@@ -69,16 +72,17 @@ export class AssignedAttempt implements AttemptOwner {
   #operation: Operation | null = null;
   #started: Started | null = null;
   #heartbeats: Heartbeats | null = null;
-  /** How it ended; null while it waits to start or is running. */
+  /** The final report, kept for `resend`; null while the attempt waits to start or is running. */
   #end: ReportedEnd | null = null;
   #tookMs = 0;
   /** Refuses the attempt when its start deadline passes. */
   #startTimer: TimerHandle | null = null;
-  /** True once the leader has been notified that it is long-running. */
+  /** True if the leader already knows that the attempt is long-running, so that `maybeLongRunning` need not report it. */
   #isLongRunning = false;
   /**
-   * Monotonic time since which no leader can request it; Infinity until then. A started attempt is over only when the state says so,
-   * because a leader that received its result may be deposed before that is committed.
+   * Monotonic time since which no leader can ask for this attempt, so that the worker may soon forget it; Infinity until then. For a
+   * started attempt an acknowledged report is not enough, because the leader may be deposed before it commits the result. The state must
+   * show that the attempt is over.
    */
   obsoleteSince: number = Infinity;
 
@@ -105,7 +109,6 @@ export class AssignedAttempt implements AttemptOwner {
     return this.#leader;
   }
 
-  /** True once its function has been called. */
   get hasStarted(): boolean {
     return this.#startedAt !== null;
   }
@@ -114,30 +117,32 @@ export class AssignedAttempt implements AttemptOwner {
     return this.#end !== null;
   }
 
-  /** Null unless its function is running. */
+  /** The running time and latest heartbeat, for a description of the run. Null unless the step's function is running. */
   get progress(): AttemptProgress | null {
     return this.#attempt?.progress ?? null;
   }
 
-  /** True if the start deadline has passed. */
+  /** True if the leader's lease (`untilMs`) has ended. Checked before the start, because `#startTimer` may fire late. */
   get isLate(): boolean {
     return this.#options.dependencies.scheduler.now() > this.#options.untilMs;
   }
 
-  /** Whether this attempt belongs to the given assignment. */
+  /**
+   * True if the given assignment is this attempt's own, resent. `offer` numbers a leader's assignments to this worker, because an attempt
+   * that was refused can be assigned again.
+   */
   isOf({ attempt, offer }: StepAssignment, term: number): boolean {
     const own = this.assignment;
     return this.leader.term === term && own.attempt === attempt && own.offer === offer;
   }
 
-  /** Whether the given assignment was sent before this attempt's. */
+  /** True if the given assignment was sent before this attempt's own, so that it is a delayed request to be ignored. */
   isNewerThan({ attempt, offer }: StepAssignment, term: number): boolean {
     const own = this.assignment;
     if (this.leader.term !== term) return this.leader.term > term;
     return own.attempt === attempt ? own.offer > offer : own.attempt > attempt;
   }
 
-  /** Calls the step's function. */
   start(slot: RunSlot, operation: Operation, work: StepWork): void {
     const { dependencies } = this.#options;
     const { attempt } = this.assignment;
@@ -160,7 +165,7 @@ export class AssignedAttempt implements AttemptOwner {
     current.start();
   }
 
-  /** Takes over an attempt that this node started as the leader. */
+  /** Takes over a running attempt that this node started as the leader, so that it continues if the node loses leadership. */
   adopt({ attempt, slot, operation, work, assignment }: OwnAttempt): void {
     this.#startedAt = this.#options.dependencies.scheduler.now() - attempt.tookMs;
     this.#clearStartTimer();
@@ -173,12 +178,15 @@ export class AssignedAttempt implements AttemptOwner {
     attempt.transferTo(this);
   }
 
-  /** Refuses the attempt: it never starts here. */
+  /** Tells the leader that the function was not called and will not be, so that it can safely assign the attempt again. */
   refuse(why: Extract<ReportedEnd, { readonly type: "notBegun" }>["why"]): void {
     if (!this.hasEnded && !this.hasStarted) this.#finish({ type: "notBegun", why });
   }
 
-  /** Aborts an obsolete attempt. No report is sent, because the leader already knows. Most have ended, and need no `reason`. */
+  /**
+   * Aborts an attempt whose result no leader needs, so nothing is reported. `reason` is a function because most attempts have already ended
+   * by then, and creating an error for each would be costly.
+   */
   abortObsolete(reason: () => Error): void {
     this.obsoleteSince = Math.min(this.obsoleteSince, this.#options.dependencies.scheduler.now());
     if (this.hasEnded) return;
@@ -193,7 +201,7 @@ export class AssignedAttempt implements AttemptOwner {
     this.#attempt?.step.signalAbort(reason);
   }
 
-  /** See {@link StepAttempt.giveUp}. */
+  /** Ends a running attempt as a failure that uses no retry, because this node closes. See {@link StepAttempt.giveUp}. */
   giveUp(reason: Error): void {
     this.#attempt?.giveUp(reason);
   }
@@ -208,12 +216,12 @@ export class AssignedAttempt implements AttemptOwner {
     attempt?.abandon(reason);
   }
 
-  /** Reports the latest heartbeat, unless it has been reported. */
+  /** Reports the latest heartbeat without the usual delay, so that the next attempt can resume from it if this node stops. */
   saveHeartbeat(): void {
     if (!this.hasEnded) this.#heartbeats?.flush();
   }
 
-  /** Resends the result, which the leader has not received. */
+  /** Sends the final report again, if there is one. A refusal is then remembered until the leader acknowledges it anew. */
   resend(): void {
     if (this.#end === null) return;
     if (!this.hasStarted) this.obsoleteSince = Infinity;
@@ -229,7 +237,10 @@ export class AssignedAttempt implements AttemptOwner {
     else if (details !== null) this.#options.report(this, { type: "heartbeat", details }, 0);
   }
 
-  /** Notifies the leader, once, if the attempt has become long-running. Leaders of earlier versions record its worker only then. */
+  /**
+   * Tells the leader, once, that the attempt has run for `LONG_RUNNING_MS`. Only leaders of earlier releases need this report: they wait
+   * for it before they record the attempt's worker in the log.
+   */
   maybeLongRunning(): void {
     const now = this.#options.dependencies.scheduler.now();
     if (this.#isLongRunning || this.hasEnded || now - (this.#startedAt ?? now) < LONG_RUNNING_MS)
@@ -308,14 +319,13 @@ export class AssignedAttempt implements AttemptOwner {
     this.#options.ended();
   }
 
-  /** Clears the timer of the start deadline. */
   #clearStartTimer(): void {
     if (this.#startTimer !== null)
       this.#options.dependencies.scheduler.clearTimeout(this.#startTimer);
     this.#startTimer = null;
   }
 
-  /** Returns the time since the step was called, in ms. */
+  /** Returns the time since the workflow called the step, in ms. It adds two durations, because the clocks of the nodes differ. */
   #elapsedMs(): number {
     const { scheduler } = this.#options.dependencies;
     return this.#options.assignment.elapsedMs + Math.floor(scheduler.now() - this.#arrivedAt);

@@ -5,6 +5,12 @@
  * Invariants: an attempt is called at most once, and never after the leader's lease, after a later term is known, or when the state says
  * that it is over. A running attempt survives its leader: the next one waits for it if the log says that it runs here, and otherwise
  * starts it again, which the log says too.
+ *
+ * The worker calls the function, enforces its timeouts and decides on a retry (assigned-attempt.ts). The leader proposes the result. It
+ * records the worker in the log within an attempt's first second, or before the start if the step has a `queueKey`.
+ *
+ * Terms: the worker refuses an attempt that it has not started, so the leader can safely assign it again. It releases a running attempt by
+ * aborting it and reporting that no result will come. Before a planned stop it signs off with the leader (`#signOff`).
  */
 import { CancelledError, NotLeaderError, RunClosedError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
@@ -39,61 +45,65 @@ import {
 interface AssignedStepsOptions extends AttemptDependencies {
   readonly self: WorkerSettings;
   readonly link: StepLink;
-  /** Has the command level that all members support. */
+  /** `knownLevel` is the command level that all members support. A result that needs a higher one is not reported yet. */
   readonly proposals: { readonly knownLevel: number };
-  /** The boot id: random bytes that identify this process. */
+  /** Random bytes that identify this process, so that the leader notices a restart, and lease tokens from before it are invalid. */
   readonly bootId: Uint8Array;
-  /** Scheduler for background work that no caller waits for. */
+  /** Scheduler for the periodic check. It is separate so that a test's clock need not wait for that timer. */
   readonly housekeeping: Scheduler;
-  /** This node's replica id, while it leads. */
+  /** This node's replica id while it leads. `adopt` needs it, because the node then reports to itself. */
   readonly replicaId: () => number;
   /** Resolves when all entries through an index are applied here. */
   readonly appliedThrough: (index: number) => Promise<void>;
-  /** Returns the slot of an active run and loads the run into memory; undefined if there is none. */
+  /** Returns the slot of an active run, and starts to hydrate the run if needed. Undefined if this node cannot execute such a run. */
   readonly slotOf: (workflowId: string) => RunSlot | undefined;
-  /** Returns an active run from the state, if there is one. */
+  /** Looks an active run up in the state. Unlike `slotOf`, it hydrates nothing. */
   readonly activeRun: (workflowId: string) => ActiveRun | undefined;
-  /** Calls back in a macrotask that belongs to the run. */
+  /** Calls back in a macrotask of its own, so that an unhandled rejection from a step's function can be attributed to this run. */
   readonly inTurn: (slot: RunSlot, work: () => void) => void;
-  /** Notes that a step's function is called in this turn. */
+  /** Notes that a step's function is called in this macrotask, so that the warning about an unhandled rejection can name the step. */
   readonly called: (key: string) => void;
 }
 
-/** Interval between checks of the attempts, in ms. */
+/** Interval at which `#scheduleCheck` reports long-running attempts and forgets obsolete ones, in ms. */
 const CHECK_INTERVAL_MS = 100;
-/** How long an attempt that is over is remembered, in ms. By then no earlier assignment can start. */
+/**
+ * How long an obsolete attempt is remembered, in ms, so that a delayed copy of its assignment does not start it again. A copy that comes
+ * later still is refused, because the lease that it carries has ended.
+ */
 const REMEMBERED_MS = 1000;
-/** A worker without a leader for this long releases its attempts, in ms. */
+/** A worker without a leader for this long releases its attempts, in ms: it may be cut off, and they may be restarted elsewhere. */
 const LEADERLESS_MS = 1500;
 /** How long a closing node waits for the leader to acknowledge the released attempts, in ms. */
 const FINAL_REPORT_MS = 500;
-/** Delay before a draining node asks the leader again whether it may go, in ms. */
+/** Delay before a draining node repeats a sign-off that the leader has not confirmed, in ms. */
 const SIGN_OFF_RETRY_MS = 5;
 const UNKNOWN: ReportedEnd = { type: "gone", why: "unknown" };
 const NOT_AWAITED = { what: "The operation", reason: "" };
 
-/** The attempts that this node runs as a worker for one group. */
+/** Accepts or refuses a leader's assignments, and aborts the attempts that the log shows to be obsolete. */
 export class AssignedSteps {
   readonly #options: AssignedStepsOptions;
   readonly #leaseTokens: LeaseTokens;
   readonly #attempts = new AttemptTable();
-  /** Attempts whose end is reported when all members support its value. */
+  /** Attempts whose report is deferred, because some member's release cannot read its value (`#isTooNew`). Each check tries again. */
   readonly #unreported = new WeakSet<AssignedAttempt>();
   #reporter: StepReporter | null = null;
-  /** The leader that sent the latest request; null before the first. */
+  /** The newest leader that has sent assignments, which is the one to sign off with; null if none has. */
   #asking: AskingLeader | null = null;
-  /** The latest known term, and its leader's replica id; 0 for none. */
+  /** The latest known term. Assignments of earlier terms must not start. */
   #term = 0;
+  /** Replica id of the last known leader, kept while there is none; 0 before the first. */
   #leaderId = 0;
-  /** Number of active drains. */
+  /** Number of drains in progress, which can overlap. New attempts are refused unless it is 0. */
   #drains = 0;
   #checkTimer: TimerHandle | null = null;
   #leaderless: TimerHandle | null = null;
   #onDrained: (() => void)[] = [];
   #signingOff: Promise<void> | null = null;
-  /** `telling`: released attempts are still being reported. `over`: nothing is accepted or reported. */
+  /** Progress of `stop`. `telling`: released attempts are still being reported. `over`: nothing is accepted or reported. */
   #stopped: "no" | "telling" | "over" = "no";
-  /** Number of attempts that have not ended. */
+  /** Number of attempts that wait to start or are running. `stepConcurrency` limits it, and a drain waits for it to reach 0. */
   count = 0;
 
   constructor(options: AssignedStepsOptions) {
@@ -101,17 +111,20 @@ export class AssignedSteps {
     this.#leaseTokens = new LeaseTokens(options.bootId, options.scheduler);
   }
 
-  /** Number of tracked attempts, including ended ones. */
+  /** Number of attempts in memory, including ended ones that a leader may still ask for. */
   get remembered(): number {
     return this.#attempts.size;
   }
 
-  /** Returns the tracked attempts of a run. */
   attemptsOf(run: ActiveRun): Iterable<AssignedAttempt> {
     return this.#attempts.ofRun(run.runId);
   }
 
-  /** Handles assignments and returns the response. @throws {MalformedBytesError} */
+  /**
+   * Handles a leader's request with assignments. The response has a new lease token and this node's capacity; results and refusals follow
+   * as reports.
+   * @throws {MalformedBytesError}
+   */
   assigned(payload: Uint8Array): Uint8Array {
     const assignments = decodeStepAssignments(payload);
     const untilMs = this.#leaseTokens.untilOf(assignments);
@@ -158,7 +171,8 @@ export class AssignedSteps {
     }
     for (const attempt of this.#attempts) {
       if (attempt.leader.term >= term || attempt.hasStarted) continue;
-      // The new leader may ask for it, if the log says that it runs here.
+      // An attempt of an earlier term must not start any more. The refusal is remembered for a while, because the new leader asks for the
+      // attempt if the log names this worker.
       attempt.refuse("late");
       attempt.obsoleteSince = scheduler.now();
     }
@@ -179,7 +193,7 @@ export class AssignedSteps {
     }
   }
 
-  /** Called when an attempt's start is applied. Aborts any earlier attempt of the step. */
+  /** Called when an attempt's start is applied. An earlier attempt of the step is aborted, because the leader has replaced it. */
   attemptStarted(run: ActiveRun, key: string, attempt: number): void {
     if (this.#attempts.size === 0) return;
     const known = this.#attempts.get(run.runId, key);
@@ -199,7 +213,8 @@ export class AssignedSteps {
   runEnded(run: ActiveRun, status: string): void {
     if (this.#attempts.size === 0) return;
     for (const attempt of this.#attempts.ofRun(run.runId)) {
-      // A cancellation and the end may be applied together, before the function has seen the first.
+      // If a Cancel and the run's end are applied together, `turned` never sees the cancellation. The step should still get a
+      // CancelledError as the reason of its abort signal.
       attempt.abortObsolete(() =>
         status === "cancelled"
           ? new CancelledError(NOT_AWAITED)
@@ -208,14 +223,14 @@ export class AssignedSteps {
     }
   }
 
-  /** Called before the state is replaced. Releases all attempts. */
+  /** Releases all attempts when a snapshot replaces the state, because the executors that their functions belong to are dropped. */
   clear(): void {
     this.#releaseAll(this.#deposed());
   }
 
   /**
-   * Called after the state was replaced. No events report what happened in between, so attempts that are not pending in the new state are
-   * aborted.
+   * Called when a snapshot's state is loaded. No effects report the entries that it covers, so the attempts that it shows to be over are
+   * marked as obsolete here. Otherwise they would never be forgotten.
    */
   loaded(): void {
     for (const attempt of this.#attempts) {
@@ -223,7 +238,7 @@ export class AssignedSteps {
     }
   }
 
-  /** Refuses new attempts until `endDrain` has been called as many times, and calls back when none is in flight or on its way here. */
+  /** Refuses new attempts until the matching `endDrain`. Calls back when none is running here and this node has signed off. */
   drain(onDrained: () => void): void {
     this.#drains += 1;
     this.#onDrained.push(onDrained);
@@ -236,12 +251,12 @@ export class AssignedSteps {
     await this.#reporter?.flushed();
   }
 
-  /** Aborts the attempts in flight, and reports that as their end. */
+  /** Aborts the running attempts because this node closes or leaves. They are reported as failures that use no retry. */
   giveUp(reason: Error): void {
     for (const attempt of this.#attempts) attempt.giveUp(reason);
   }
 
-  /** Undoes one `drain`. */
+  /** Ends one `drain`. Attempts are accepted again when no other is in progress. */
   endDrain(): void {
     this.#drains -= 1;
   }
@@ -300,10 +315,12 @@ export class AssignedSteps {
   }
 
   #take(step: StepAssignment, from: StepAssignments, untilMs: number): void {
-    // The leader will notice that this node is gone.
+    // A stopped node cannot even report a refusal. The leader reassigns the step when it notices that this node is gone.
     if (this.#stopped === "over") return;
     const known = this.#attempts.get(step.runId, step.key);
     if (known?.isNewerThan(step, from.term) === true) return;
+    // The log says that the attempt runs here, and the leader asks for its result. If this process does not know the attempt, as after a
+    // restart, it must not start it, because it may have run already.
     if (step.isPlaced) {
       if (known?.assignment.attempt === step.attempt) known.continueFor(from, step);
       else this.#report(from, step, { what: UNKNOWN, tookMs: 0, onAcknowledged: () => {} });
@@ -320,7 +337,7 @@ export class AssignedSteps {
     else void this.#prepare(attempt, from.appliedIndex);
   }
 
-  /** Waits until the workflow function has reached the same point as on the leader. */
+  /** Waits until this node has applied as much as the leader had, because until then the function here may not have called the step. */
   async #prepare(attempt: AssignedAttempt, appliedIndex: number): Promise<void> {
     await this.#options.appliedThrough(appliedIndex);
     if (attempt.hasEnded) return;
@@ -362,13 +379,16 @@ export class AssignedSteps {
     const onAcknowledged = (): void => {
       if (what.type === "notBegun") attempt.obsoleteSince = this.#options.scheduler.now();
     };
-    // Its leader is deposed. If the log records this worker, the next leader requests the result.
+    // A deposed leader cannot commit the report, so none is sent. If the log names this worker, the next leader asks for the result.
     if (attempt.leader.term < this.#term) onAcknowledged();
     else if (this.#isTooNew(what)) this.#unreported.add(attempt);
     else this.#report(attempt.leader, attempt.assignment, { what, tookMs, onAcknowledged });
   };
 
-  /** An older leader would fail the step, or write a value that older members cannot read. */
+  /**
+   * True if a report has a value in an encoding that not all members know, as during a rolling upgrade. It must wait, because an older
+   * leader would fail the step, or write a value that older members cannot read.
+   */
   #isTooNew(what: ReportedEnd): boolean {
     const { knownLevel } = this.#options.proposals;
     const payload = knownLevel < LEVELS.markedPayloads ? payloadIn(what) : null;
@@ -395,8 +415,8 @@ export class AssignedSteps {
   }
 
   /**
-   * Releases the attempts of this node's own term after it stepped down. It had no majority for so long that the other nodes have given up
-   * on it.
+   * Releases the attempts that this node started as the leader, when it steps down for lack of a majority. It does not wait for
+   * `LEADERLESS_MS`, because it has been cut off for so long already that a new leader may be starting those steps again.
    */
   #steppedDown(): void {
     const own = [...this.#attempts].filter(({ leader }) => {
@@ -404,7 +424,7 @@ export class AssignedSteps {
     });
     if (own.length === 0) return;
     for (const attempt of own) attempt.release(this.#deposed());
-    // There is no leader to report to. The next one requests the result.
+    // Drop the reports, because they are addressed to this node, which no longer leads. The next leader asks for the attempts itself.
     this.#reporter?.end();
     this.#reporter = null;
   }
@@ -442,12 +462,14 @@ export class AssignedSteps {
   }
 
   /**
-   * Resolves when the leader knows that this node drains and needs neither a report nor a vote from it, or cannot be reached. An assignment that crossed
-   * the end of the node would be lost, and the leader could not know that it never started. A request without reports asks for that, and
-   * an empty response confirms it.
+   * Tells the leader that this node is about to stop. Resolves when the leader needs neither a report nor a vote from it, or cannot be
+   * reached. A request without reports asks for that, and an empty response confirms it. Without a sign-off:
+   * 1. The leader sends an assignment.
+   * 2. This node stops before the assignment arrives.
+   * 3. The leader has to assume that the attempt ran, although it never started.
    */
   #signOff(): Promise<void> {
-    // A drain and the stop after it share the requests, so that none is left when the stop is over.
+    // A drain and the `stop` after it share one sign-off, so that no second loop of requests is still running when `stop` returns.
     return (this.#signingOff ??= this.#requestSignOff().finally(() => (this.#signingOff = null)));
   }
 
@@ -477,7 +499,6 @@ class AttemptTable implements Iterable<AssignedAttempt> {
     return this.#runs.get(hexOfId(runId))?.get(key);
   }
 
-  /** Returns the attempts of one run. */
   ofRun(runId: Uint8Array): Iterable<AssignedAttempt> {
     return [...(this.#runs.get(hexOfId(runId))?.values() ?? [])];
   }
@@ -509,7 +530,7 @@ class AttemptTable implements Iterable<AssignedAttempt> {
   }
 }
 
-/** Size of an encoded time. */
+/** A lease token is a time of this size, a float64, followed by the boot id. */
 const TIME_BYTES = 8;
 
 /**
@@ -521,13 +542,12 @@ class LeaseTokens {
   readonly #bootId: Uint8Array;
   readonly #scheduler: Scheduler;
 
-  /** `life` is this process's boot id, so that another process's token is never accepted. */
+  /** Tokens carry `bootId`, because the monotonic time in a token from before a restart means nothing to this process. */
   constructor(bootId: Uint8Array, scheduler: Scheduler) {
     this.#bootId = bootId;
     this.#scheduler = scheduler;
   }
 
-  /** Returns a token for the current time. */
   next(): Uint8Array {
     const quote = new Uint8Array(TIME_BYTES + this.#bootId.length);
     new DataView(quote.buffer).setFloat64(0, this.#scheduler.now());
@@ -547,16 +567,15 @@ interface StepReporterOptions {
   readonly group: number;
   readonly link: StepLink;
   readonly scheduler: Scheduler;
-  /** The leader's replica. */
+  /** Replica id of the leader that gets the reports. Another leader gets a new reporter. */
   readonly leaderId: number;
-  /** This node's replica id, as the leader knows it. */
+  /** This node's replica id, by which the leader tells which worker reports. */
   readonly replicaId: number;
 }
 
 /** A report that is not acknowledged yet. */
 interface PendingReport {
   readonly report: StepReport;
-  /** Called when the leader has acknowledged it. */
   readonly onAcknowledged: () => void;
 }
 
@@ -564,7 +583,7 @@ interface PendingReport {
 const RETRY_MS = 20;
 /** Size limit of one request, unless a single report needs more. */
 const MESSAGE_BYTES = 1_048_576;
-/** Approximate size of a report without its values. */
+/** Approximate size of a report without its result or heartbeat, counted towards `MESSAGE_BYTES`. */
 const REPORT_BYTES = 256;
 
 /**
@@ -583,7 +602,6 @@ class StepReporter {
     this.#options = options;
   }
 
-  /** The leader's replica id. */
   get leaderId(): number {
     return this.#options.leaderId;
   }
@@ -650,7 +668,8 @@ class StepReporter {
     });
     const taken = end < 0 ? this.#waiting : this.#waiting.slice(0, end);
     const rest = this.#waiting.slice(taken.length);
-    // Small reports pass large results, which are the last reports on their attempts, and take turns with them.
+    // After a request with a large result, the small reports go first, so that they do not wait behind a series of large ones. Each
+    // attempt's reports stay in order, because a result is its last report.
     const isTurn = end > 0 && taken.some(isLargeResult);
     this.#waiting = isTurn ? rest.sort((a, b) => +isLargeResult(a) - +isLargeResult(b)) : rest;
     return taken;
@@ -663,7 +682,7 @@ class StepReporter {
   }
 }
 
-/** Maximum size of a failure. */
+/** Upper estimate for the size of a failure, which saves encoding it only to measure it. */
 const FAILURE_BYTES = 16_384;
 
 function isLargeResult({ report }: PendingReport): boolean {
