@@ -368,6 +368,7 @@ export class ApplyLoop implements LogSink {
 
   #maybeSave(): void {
     if (!this.#pace.isDue) return;
+    invariant(this.#waiting === null, "a save is due while a snapshot is being loaded");
     const { appliedIndex } = this;
     this.#pace.submitted();
     const changes = this.overlay.take();

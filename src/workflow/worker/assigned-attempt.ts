@@ -168,7 +168,6 @@ export class AssignedAttempt implements AttemptOwner {
   /** Takes over a running attempt that this node started as the leader, so that it continues if the node loses leadership. */
   adopt({ attempt, slot, operation, work, assignment }: OwnAttempt): void {
     this.#startedAt = this.#options.dependencies.scheduler.now() - attempt.tookMs;
-    this.#clearStartTimer();
     this.#isLongRunning = true;
     this.#operation = operation;
     this.#attempt = attempt;
