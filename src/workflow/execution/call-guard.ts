@@ -1,9 +1,10 @@
 /**
- * CallGuard reports clocks, random numbers, timers and `fetch` in workflow functions. It never changes a value: without a sandbox, seeded
- * values would reach the pools and caches that libraries share with the application.
+ * CallGuard reports the use of clocks, random numbers, timers and `fetch` in workflow functions, because those give other results in a
+ * replay. It does not substitute deterministic values: there is no sandbox, so they would leak into the pools and caches that libraries
+ * share with the rest of the application.
  *
- * A call counts if it is made in a turn by the function or by a continuation of its promises (`position.isWorkflowCode`), and if its
- * nearest frame outside other packages is the application's and not Raftwork's.
+ * A call is reported if the function, or a continuation of its promises, makes it in a turn (`position.isWorkflowCode`), and if the nearest
+ * stack frame outside of third-party packages is the application's and not Raftwork's.
  */
 
 import v8 from "node:v8";
@@ -16,19 +17,22 @@ import type { RunExecutor } from "./executor.ts";
 import { type CallWatcher, watchCrypto, watchGlobals } from "./global-watch.ts";
 import { captureCallSite, locationsOf } from "./run-inspector.ts";
 
-/** Calls of one function that are examined in a turn. Each costs a stack, and a loop may make millions. */
+/** How many calls of each watched function are examined in a turn. Each costs a stack trace, and a loop may make millions. */
 const CALLS_MAX = 50;
 const FRAMES_MAX = 30;
 const PACKAGE = /.*node_modules[\\/]((?:@[^\\/]+[\\/])?[^\\/]+)/;
-/** The AI SDK reads clocks and makes ids, which durable agents do not depend on. */
+/** The packages of the AI SDK. They read clocks and generate ids, but durable agents do not depend on those, so this is not reported. */
 const AI_SDK = /^(ai|@ai-sdk)\b/;
-/** The real one, also under fake timers. */
+/** The real `process.nextTick`, even if a test has installed fake timers. A fake tick would not end the watch after a turn. */
 const { _nextTick: nextTick = process.nextTick.bind(process) } =
   (process.nextTick as { clock?: { _nextTick?: typeof process.nextTick } }).clock ?? {};
 
-/** Call sites that were printed as process warnings. Each test opens a runtime of its own. */
+/** Call sites that were printed as process warnings. Shared by all runtimes, because otherwise every test would print them again. */
 const printed = new Set<string>();
-/** Promises that workflow code has created. Any other continuation in a turn is the application's, woken by the function. */
+/**
+ * Promises that workflow code has created. The function may also resolve a promise of the application, whose continuation then runs in the
+ * same turn. That code is free to read clocks, so the two must be told apart.
+ */
 const workflowPromises = new WeakSet<object>();
 const PROMISE_HOOKS: v8.HookCallbacks = {
   init: (promise) => position.isWorkflowCode && workflowPromises.add(promise),
@@ -36,19 +40,19 @@ const PROMISE_HOOKS: v8.HookCallbacks = {
   after: () => (position.isWorkflowCode = false),
 };
 let ownFolder: string | undefined;
-/** True once the AI SDK has made a call from its own package. */
+/** True once a stack has shown a package of the AI SDK, which proves that the SDK is not bundled with the application. */
 let hasSeenSdk = false;
 
-/** Guards the turns of one node. */
+/** Watches the turns of all runs on a node, one at a time. Mode `warn` logs each call site once, and mode `error` blocks the run. */
 export class CallGuard {
   readonly #blocks: boolean;
   readonly #logger: Logger;
   readonly #warned: Set<string>;
-  /** The first finding of a turn. It blocks the run after the turn, because a loop that catches errors would otherwise spin. */
+  /** The first forbidden call of a turn. It blocks the run after the turn; if it threw, a loop that catches errors would spin. */
   readonly #errors = new WeakMap<RunExecutor, Error>();
   #end: (() => void) | null = null;
 
-  /** A test runtime without a logger has the silent one. Its findings are process warnings. */
+  /** With `silentLogger`, which a test runtime has by default, calls are reported as process warnings, so that they are still seen. */
   constructor(mode: "warn" | "error", logger: Logger) {
     this.#blocks = mode === "error";
     this.#logger = logger;
@@ -67,14 +71,15 @@ export class CallGuard {
       unwatch();
     };
     this.#end = end;
-    // A tick that a microtask schedules runs after all microtasks. On virtual time, other macrotasks may come before `stop`.
+    // End the watch when the microtasks have drained: a tick that a microtask schedules runs right after the last of them. `stop` may be
+    // too late, because under the virtual time of tests unrelated macrotasks can run before it.
     void Promise.resolve(end).then(nextTick);
     const unwatch = watchGlobals(this.#watcher(executor), this.#blocks);
     const unhook = hookPromises();
     position.isWorkflowCode = true;
   }
 
-  /** Stops watching, and blocks the run if the mode and a finding say so. */
+  /** Stops watching. In mode `error`, blocks the run if its function has made a forbidden call. */
   stop(executor: RunExecutor): void {
     this.#end?.();
     const error = this.#errors.get(executor);
@@ -97,7 +102,7 @@ export class CallGuard {
     site: { readonly stack?: string | undefined },
   ): void {
     const caller = callerOf(locationsOf(site));
-    // In a bundle, the calls of the AI SDK look like the application's.
+    // The AI SDK may be bundled, and then its harmless calls look like the application's. So report nothing for a run that uses agents.
     if (hasAgents(executor) && !hasSeenSdk) return;
     if (caller === null || this.#errors.has(executor) || this.#warned.has(caller.location)) return;
     const { location, through } = caller;
@@ -118,7 +123,10 @@ export class CallGuard {
   }
 }
 
-/** Returns the application's line, and the package that it called. Null if Raftwork, the AI SDK or Node.js made the call, as for `console.log`. */
+/**
+ * Returns the application's line that led to a watched call, and the package, if any, through which it did. Returns null if Raftwork, the
+ * AI SDK or Node.js itself made the call, as inside `console.log`.
+ */
 function callerOf(locations: readonly string[]): { location: string; through: string } | null {
   ownFolder ??= (locationsOf(captureCallSite(captureCallSite))[0] ?? "").replace(
     /(workflow[\\/]execution[\\/])?[^\\/]*$/,
@@ -137,7 +145,10 @@ function callerOf(locations: readonly string[]): { location: string; through: st
   return null;
 }
 
-/** Returns a function that removes the hooks. Bun and Deno have none: there the whole turn counts as workflow code. */
+/**
+ * Installs `PROMISE_HOOKS`, and returns a function that removes them. Bun and Deno lack such hooks, so there the whole turn counts as
+ * workflow code.
+ */
 function hookPromises(): () => void {
   try {
     return v8.promiseHooks.createHook(PROMISE_HOOKS) as () => void;
@@ -146,7 +157,7 @@ function hookPromises(): () => void {
   }
 }
 
-/** Returns a logger whose own calls, as for a timestamp, are not reported. */
+/** Returns a logger that is exempt from the guard. Otherwise the timestamp of a line that is logged in a turn would be reported. */
 export function unguardedLogger(logger: Logger): Logger {
   const write = (level: Exclude<keyof Logger, "child">) => (fields: object, message: string) =>
     unguarded(() => logger[level](fields, message));

@@ -1,8 +1,8 @@
 /**
- * The checkpoint queue of a run holds history events that are applied but not yet consumed by the local function. Delivery passes them to
- * the run.
+ * The checkpoint queue of a run contains the history events that are applied, but that the function on this node has not consumed yet.
+ * `Delivery` passes them to the function.
  *
- * Invariant: events come out contiguous by seq, from the first one on; asserted at both ends.
+ * Invariant: events enter and leave in order of seq, from 0 and without gaps. This is asserted at both ends.
  */
 
 import { CancelledError } from "../../errors/index.ts";
@@ -24,36 +24,35 @@ import { NO_MORE_SIGNALS_KEY } from "./function-execution.ts";
 import type { Operation } from "./operation.ts";
 import { isPatchKey } from "./patches.ts";
 
-/** Consumed slots are removed in batches of this size, so that `take` does not copy the rest each time. */
+/** Consumed events are cut from the array in batches of this size, so that `take` does not move the rest each time. */
 const CUT_AT = 1024;
 
-/** Shared by empty queues; `append` replaces it. */
+/** Shared by all queues to save an allocation, so it must stay empty: `append` replaces it instead of pushing to it. */
 const NO_EVENTS: RunEvent[] = [];
 
 /** The queued events of a run, FIFO by seq, and the position that its function has reached. */
 export class CheckpointQueue {
   /** The next event. A live run rarely queues a second one, so it needs no array. */
   #next: RunEvent | undefined = undefined;
-  /** The events after it, from `#head` on. */
+  /** The events after `#next`, from index `#head` on. */
   #events: RunEvent[] = NO_EVENTS;
   #head = 0;
-  /** Number of queued events. */
   length = 0;
   /** Seq of the event taken last, -1 before the first. */
   consumedThrough = -1;
-  /** The run's time: the latest machine time of the events taken, in ms. */
+  /** The value of `ctx.now()`: the latest machine time of the consumed events, in ms. It is the same in every replay. */
   now = 0;
-  /** Bytes of the events taken. */
+  /** Size of the history up to the last consumed event. Unlike the size in the run record, it is the same in every replay. */
   historyBytes = 0;
   /** Seq of the last Cancel that was appended; -1 if there is none. */
   cancelSeq = -1;
 
-  /** True if a Cancel is committed, and the function has not consumed it. */
+  /** True if a Cancel is queued. The leader starts no step then, because the function is about to cancel it. */
   get hasCancelAhead(): boolean {
     return this.consumedThrough < this.cancelSeq;
   }
 
-  /** Returns the command of the first queued event that matches. */
+  /** Looks ahead without consuming: returns the command of the first queued event that matches. */
   find(matches: (event: RunEvent) => boolean): Command | undefined {
     if (this.#next !== undefined && matches(this.#next)) return this.#next.command;
     return this.#events.find((event, at) => at >= this.#head && matches(event))?.command;
@@ -70,12 +69,11 @@ export class CheckpointQueue {
     this.length += 1;
   }
 
-  /** Returns the next event without removing it. */
   peek(): RunEvent | undefined {
     return this.#next;
   }
 
-  /** Removes and returns the next event. */
+  /** Consumes the next event. With `advancesTime` false, `now` stays as it is. */
   take(advancesTime = true): RunEvent {
     const event = this.#next;
     if (event === undefined) throw new InvariantError("read from an empty checkpoint queue");
@@ -113,8 +111,6 @@ function outOfOrder({ seq }: RunEvent, expected: number): InvariantError {
   return new InvariantError(`history event ${seq}, expected ${expected}`);
 }
 
-// An event starts the function, settles the operation with its key, goes to a mailbox or handler, or has no effect.
-
 /** Events that settle or update the operation with their key. */
 type KeyedCommand = Extract<
   Command,
@@ -131,16 +127,19 @@ type KeyedCommand = Extract<
   }
 >;
 
-/** True for the outcomes that a cancelled step gets if it has not started, or if nobody knows. */
+/** True for the outcomes of a stopped step that do not prove that it started: nothing was in flight, or the leader does not know. */
 function isCancelled(command: KeyedCommand): boolean {
   if (command.type !== "Checkpoint" || command.outcome.type !== "failure") return false;
   return ["ERR_CANCELLED", "ERR_STEP_INTERRUPTED"].includes(command.outcome.failure.code);
 }
 
-/** Delivers the events of one run, each in a turn of its own. */
+/**
+ * Delivers the events of one run, each in a turn of its own. An event starts the function, settles the operation with its key, is a message
+ * or a cancellation, or pauses or resumes the run.
+ */
 export class Delivery {
   readonly #executor: RunExecutor;
-  /** Seq of the last signal, update or cancel. */
+  /** Seq of the last signal, update or cancel. Each notes its predecessor, so that a continuation can carry neighbours over as one range. */
   #lastSent = -1;
 
   constructor(executor: RunExecutor) {
@@ -177,7 +176,7 @@ export class Delivery {
       case "RunFail":
       case "RunContinueAsNew":
       case "Terminate":
-        // The engine closes the executor when a run ends. An end read from the history is not passed to the function.
+        // The engine normally closes the executor itself when a run ends. If the end is read from the history instead, close it here.
         events.take();
         this.#executor.close(command.type);
         return null;
@@ -219,7 +218,10 @@ export class Delivery {
     }
   }
 
-  /** Passes a start to the function; null if its delay or its wait in a queue is over. An input that cannot be decoded blocks the run. */
+  /**
+   * Handles a RunStart. With null, calls the function of a run whose start delay or wait in a queue is over. An input that cannot be
+   * decoded blocks the run.
+   */
   #start(command: RunStart | null): void {
     try {
       if (command === null) this.#executor.call.call();
@@ -232,7 +234,8 @@ export class Delivery {
   #admitted(): void {
     const { events, operations } = this.#executor;
     const { seq } = events.take();
-    // The pending operations of a fork count as called at its admission, because no leader has started them while it was queued.
+    // A queued fork replays its copied events before it is admitted, so it may have pending operations. No leader has started them, so
+    // their timeouts count from the admission.
     for (const operation of operations.pending()) operation.admitted(events.now, seq);
     this.#start(null);
   }
@@ -258,7 +261,7 @@ export class Delivery {
     return null;
   }
 
-  /** Delivers an outcome that a fork has consumed and held until its operation was pending. */
+  /** Delivers an outcome that a fork has kept from its source run. `ForkMemory` has buffered it until the function created its operation. */
   deliverKept(event: RunEvent): void {
     const command = event.command as KeyedCommand;
     const pending = this.#executor.operations.get(command.key);
@@ -275,6 +278,8 @@ export class Delivery {
     }
     this.#executor.operations.take(command.key);
     const { work } = pending;
+    // Later calls record the step or call to another run that they follow, so that a fork can match them (fork-check.ts). Any other
+    // operation, such as a timer, passes on what it followed itself.
     const isPassed = work.type === "step" ? work.isGate !== true : work.type === "send";
     this.#executor.operations.follow(isPassed ? seq : pending.follows);
     if (isPassed) this.#executor.call.fork?.check?.passed(pending, seq);
@@ -305,7 +310,8 @@ export class Delivery {
       events.take();
       this.#start(null);
     } else if (key === TIMEOUT_KEY || operations.isCreated(key)) {
-      // The operation is already settled: a wait's timer fired after the signal, or a key has a second checkpoint.
+      // Nothing waits for this event. It is the run's own timeout, or its operation is already settled, as when the timer of a wait fires
+      // after the signal has arrived.
       events.take();
     } else if (key === NO_MORE_SIGNALS_KEY) {
       events.take();

@@ -1,9 +1,25 @@
 /**
- * What a saga waits for before it compensates, and a run before it ends: operations that outlive their cancellation, shielded scopes that
- * clean up, and the sagas inside it. Only runs of replay rules 2 have it.
+ * Clean-up is what a saga waits for before it compensates, and a run before it ends: stopped steps, shielded scopes, and the sagas inside
+ * it. Without the wait, a step in flight could take effect after the compensations, and would never be undone.
  *
- * Invariants: everything here follows from the history. Whether something is owed is checked after a turn has drained, so that parallel
- * branches have reached their clean-up. Nothing waits for a function, which may be awaiting something that is never cancelled.
+ * Followers cannot know which attempts are in flight, so the leader records how each step ended:
+ *
+ * 1. A cancellation, or a saga's failure, stops a step instead of rejecting it (`Operation.stoppedBy`). The step stays pending.
+ *    `Operation.outlivesCancel` says which steps a cancellation treats so.
+ * 2. The leader's `StepStop` proposes a Checkpoint for it in any case: its result, its failure, "cancelled" if nothing was in flight, or
+ *    "interrupted" if the outcome is unknown.
+ * 3. `SagaCleanUp` and `RunCleanUp` wait until no such operation, inner saga or shielded clean-up is pending. They check after a turn has
+ *    drained, so that every parallel branch has reached its `catch`.
+ * 4. While a run cleans up, new operations outside of the clean-up never settle, so a loop that catches every error cannot spin.
+ *
+ * A saga is *open* until it has completed or been undone, and *left* once it is bound to compensate. A shielded scope counts as clean-up if
+ * it was opened after the cancellation or failure. An *earlier shield* was opened before, and may be an endless loop in the background, so
+ * its sleeps and waits are not waited for.
+ *
+ * Invariants: every wait follows from the history, so it ends in the same turn on all nodes. Clean-up waits for operations and never for a
+ * function, which may be awaiting something that is never cancelled.
+ *
+ * Runs of replay rules 0 and 1 have no such clean-up, and replay as they were recorded.
  */
 
 import { CancelledError, type SagaFailedError } from "../../errors/index.ts";
@@ -14,12 +30,15 @@ import type { Operation } from "./operation.ts";
 import type { Scope } from "./scope.ts";
 import { WORK_KINDS } from "./work-kinds.ts";
 
-/** How many assignments in a row a saga waits for. They may come from the code around it, which must not keep it from compensating. */
+/**
+ * How many assignments in a row a saga waits for (`#untilQuiet`). Without a limit, code outside of the saga that keeps assigning would keep
+ * it from compensating.
+ */
 const ASSIGNMENTS_MAX = 16;
 
-/** The part that sagas and runs share. */
+/** The waiting that sagas and runs have in common. */
 abstract class CleanUp {
-  /** The open sagas inside it, at any depth. */
+  /** The open sagas inside this saga or run, at any depth. */
   readonly sagas: Set<SagaCleanUp> = new Set();
   protected readonly executor: ContextHost;
   #waiting: (() => void)[] = [];
@@ -28,12 +47,12 @@ abstract class CleanUp {
     this.executor = executor;
   }
 
-  /** Called when an operation or a saga inside it has ended. */
+  /** Makes `until` check its condition again, because an operation or an inner saga has ended. */
   changed(): void {
     if (this.#waiting.length > 0) for (const wake of this.#waiting.splice(0)) wake();
   }
 
-  /** True while an operation must be waited for. */
+  /** True while an operation is pending that the clean-up must wait for. */
   protected abstract owes(): boolean;
 
   /** Cancels open sagas and makes them compensate. */
@@ -53,30 +72,33 @@ abstract class CleanUp {
     }
   }
 
-  /** True if nothing inside it is cleaning up. */
+  /** True if nothing is left to wait for: no inner saga is being undone, and no operation of the clean-up is pending. */
   protected get isQuiet(): boolean {
     for (const saga of this.sagas) if (saga.isLeft) return false;
     return !this.owes();
   }
 }
 
-/** The clean-up of one saga. */
+/** Tracks what is in progress inside one saga, so that `leave` can stop it and wait for it before the compensations run. */
 export class SagaCleanUp extends CleanUp {
   readonly scope: Scope;
   readonly outer: SagaCleanUp | null;
   /** Pending operations inside the saga, at any depth. */
   readonly operations: Set<Operation> = new Set();
-  /** Failures of inner sagas that the function can no longer catch. */
+  /**
+   * Errors of inner sagas that could not be undone after this saga was left. No code can catch them, so this saga reports them with its
+   * own.
+   */
   readonly innerFailures: Set<SagaFailedError> = new Set();
   /** Rejects when the saga must compensate although its function has not ended. */
   readonly interrupted: Promise<never>;
-  /** True if the end of the run cancelled it. The code around it does not continue then. */
+  /** True if the saga was cancelled only because its run is ending. Its promise then never settles, so the code after it does not run. */
   isAbandoned = false;
   isOpen = true;
   #reject: (error: unknown) => void = () => {};
   #leftWith: CancelledError | null = null;
   #isInterrupted = false;
-  /** True once nothing is left to wait for. */
+  /** True once `leave` has finished waiting. From then on, earlier shields may start no more steps. */
   #isCompensating = false;
 
   /** Registers a saga that starts in `scope`. */
@@ -96,24 +118,33 @@ export class SagaCleanUp extends CleanUp {
     return this.#leftWith !== null || this.#isInterrupted;
   }
 
-  /** Key of the row that the state has while the saga is open, if its steps park. */
+  /**
+   * Key of the row that marks this saga as open in the state. Only sagas whose steps may park have one. It lets a run that is terminated
+   * report the saga as not undone (machine/parked.ts).
+   */
   get rowKey(): string {
     return `${OPEN_SAGA_PREFIX}${this.scope.path}undo#0/`;
   }
 
-  /** The saga that answers for this one once it has completed. That of a graph, which has the root scope, does not. */
+  /**
+   * The outermost saga around this one, or this one. It inherits the compensations of inner sagas that complete, so it owns the row
+   * (`rowKey`). The saga of a whole graph, whose scope has the empty path, does not count.
+   */
   get outermost(): SagaCleanUp {
     return this.outer?.scope.path ? this.outer.outermost : this;
   }
 
-  /** Called when the saga gets a compensation or calls another run. A step has the row recorded with its start. */
+  /**
+   * Has the leader write the saga's row (`rowKey`), because the saga has added a compensation or called another run, and so has something
+   * to undo. Steps need not call this: the record of a step's start writes the row too.
+   */
   acts(): void {
     const { cleanUp, steps } = this.executor;
     if (steps.hasPark && this.outermost.isOpen)
       (cleanUp.changedSagas ??= new Set()).add(this.outermost);
   }
 
-  /** Makes the saga compensate. Its scope is cancelled. */
+  /** Makes the saga compensate without waiting for its function. The caller has cancelled its scope. */
   interrupt(): void {
     this.#isInterrupted = true;
     this.#reject(this.scope.cancelledBy);
@@ -126,7 +157,7 @@ export class SagaCleanUp extends CleanUp {
     return this.outer?.refusal(operation) ?? null;
   }
 
-  /** Returns the error of the failed saga around a scope that is not its clean-up; null if there is none. */
+  /** Returns the error of a failed saga around `scope`; null if there is none, or if the scope is part of that saga's clean-up. */
   refusalIn(scope: Scope): CancelledError | null {
     if (this.#leftWith !== null && !this.#isCleanUp(scope)) return this.#leftWith;
     return this.outer?.refusalIn(scope) ?? null;
@@ -140,7 +171,7 @@ export class SagaCleanUp extends CleanUp {
     for (const operation of this.operations) {
       const isRunning = operation.work.type === "step" && operation.stoppedBy === null;
       if (isRunning && !this.#spares(operation.scope)) operations.stop(operation, error);
-      // A step that is spared goes on, unless it is parked.
+      // A shielded step continues. But if it is parked it must end, because otherwise the saga would wait for an operator.
       else if (isRunning) operations.stop(operation, null);
     }
     await this.until(() => !some(this.operations, ({ stoppedBy }) => stoppedBy !== null));
@@ -155,7 +186,7 @@ export class SagaCleanUp extends CleanUp {
     this.#isCompensating = true;
   }
 
-  /** Called when the saga has completed or has been undone. */
+  /** Called when the saga has completed or been undone. Has the leader remove its row, and wakes the clean-ups around it. */
   close(): void {
     const { run, cleanUp } = this.executor;
     this.isOpen = false;
@@ -168,7 +199,8 @@ export class SagaCleanUp extends CleanUp {
   }
 
   protected owes(): boolean {
-    // An assignment belongs to the scope of its variable, but shielded clean-up in the saga may be waiting for it.
+    // An assignment belongs to the scope of its variable, which may be outside of the saga. A shielded scope in the saga may still be
+    // awaiting it, so while one is open every assignment of the run counts.
     const { cleanUp, operations } = this.executor;
     const isShielding = some(
       cleanUp.shields,
@@ -184,7 +216,7 @@ export class SagaCleanUp extends CleanUp {
     });
   }
 
-  /** A branch that awaits an assignment reaches its clean-up after the commit. */
+  /** Waits for `isQuiet`, and for pending assignments: a branch that awaits an assignment starts its clean-up only after the commit. */
   async #untilQuiet(): Promise<void> {
     for (let left = ASSIGNMENTS_MAX; ; left -= 1) {
       await this.until(() => this.isQuiet);
@@ -202,7 +234,7 @@ export class SagaCleanUp extends CleanUp {
     return scope.shieldBelow(this.scope) === "cleanUp";
   }
 
-  /** True if the work in a scope goes on although the saga is left: clean-up, and any other shield until the compensations start. */
+  /** True if work in `scope` continues although the saga is left. Clean-up does, and so do earlier shields until the compensations start. */
   #spares(scope: Scope): boolean {
     const keepsShields = this.executor.call.rules.keepsEarlierShields && !this.#isCompensating;
     return keepsShields ? scope.isShieldedFrom(this.scope) : this.#isCleanUp(scope);
@@ -214,19 +246,19 @@ export class SagaCleanUp extends CleanUp {
   }
 }
 
-/** The clean-up of one run. */
+/** Tracks the sagas, shielded scopes and assignments of a whole run, so that `finish` can wait for them before the run ends. */
 export class RunCleanUp extends CleanUp {
-  /** The open shielded scopes of the workflow's own code. */
+  /** The open shielded scopes that the workflow's code has created, as opposed to those of the engine. */
   readonly shields: Set<Scope> = new Set();
-  /** The first failed saga whose error reached nobody. It fails the run. */
+  /** The first error of a saga that could not be undone, and that no code could catch. It fails the run, so that it is not lost. */
   failure: SagaFailedError | null = null;
-  /** The newest assignment to a variable, while it is pending. Assignments are committed in order. */
+  /** The newest pending assignment to a variable. Assignments are committed in order, so waiting for this one waits for all. */
   lastAssignment: Operation | null = null;
-  /** The sagas that have not completed or been undone, by their scopes. Unlike `sagas`, it has those of all replay rules, and no graph. */
+  /** The open calls of `ctx.saga`, by scope. Unlike `sagas`, this is filled under replay rules 0 and 1 too, and omits the saga of a graph. */
   openSagas: Map<Scope, SagaRun> | null = null;
-  /** Sagas whose row in the state may be missing or left over. Followers note them too, because they may become the leader. */
+  /** Sagas whose row (`rowKey`) the leader may have to write or remove. Followers collect them too, because they may become the leader. */
   declare changedSagas?: Set<SagaCleanUp>;
-  /** What waits for an assignment. */
+  /** The resolvers of `assigned`, by the assignment that they wait for. */
   readonly #wakes = new Map<Operation, (() => void)[]>();
 
   /** True while a shielded scope is open inside a cancelled one. */
@@ -238,7 +270,10 @@ export class RunCleanUp extends CleanUp {
     (this.openSagas ??= new Map()).set(scope, saga);
   }
 
-  /** Records a failed saga inside `scope` whose error the function cannot catch. */
+  /**
+   * Records the error of a saga in `scope` that no code can catch. The nearest enclosing saga that is being undone reports it, or else the
+   * run.
+   */
   uncaught(error: SagaFailedError, scope: Scope): void {
     for (let saga = scope.saga; saga !== null; saga = saga.outer) {
       if (!saga.isLeft || !this.sagas.has(saga)) continue;
@@ -257,7 +292,7 @@ export class RunCleanUp extends CleanUp {
     return new Promise((resolve) => wakes.push(resolve));
   }
 
-  /** Called when an operation of the run is no longer pending. */
+  /** Wakes the waits that may depend on an operation which is no longer pending. */
   taken(operation: Operation): void {
     if (operation.work.type === "assign") {
       if (operation === this.lastAssignment) this.lastAssignment = null;
@@ -268,7 +303,7 @@ export class RunCleanUp extends CleanUp {
     this.changed();
   }
 
-  /** Cancels the saga with this path, unless it is ending anyway. */
+  /** Cancels the saga whose scope has this path, unless it is already bound to compensate. */
   cancelSaga(path: string, error: CancelledError): void {
     for (const { scope, isLeft } of this.sagas)
       if (scope.path === path && !isLeft) this.executor.operations.cancel(scope, error);
@@ -279,7 +314,10 @@ export class RunCleanUp extends CleanUp {
     return this.until(() => !some(this.sagas, ({ isLeft }) => isLeft));
   }
 
-  /** True if a new operation belongs to the clean-up. Others never start once the function has ended. */
+  /**
+   * True if a new operation may start although the run is only cleaning up. Besides the clean-up itself, that is true of the leader's
+   * recorded decisions, markers, and the results of updates.
+   */
   admits(operation: Operation): boolean {
     const { work } = operation;
     if (work.type === "verdict" || WORK_KINDS[work.type].isMarker) return true;
@@ -289,7 +327,10 @@ export class RunCleanUp extends CleanUp {
       : isCleaningUp(operation);
   }
 
-  /** Undoes the open sagas, and resolves when nothing is owed, or as soon as `isOver` returns false. */
+  /**
+   * Undoes the open sagas, and resolves when nothing is left to wait for. Resolves early if `isOver` turns false, which happens when a late
+   * message starts a handler, and so the run is no longer about to end.
+   */
   async finish(isOver: () => boolean): Promise<void> {
     const error = new CancelledError({ what: "The saga", reason: "its run is ending" });
     let sagas = [...this.sagas].filter(({ scope }) => scope.shieldBelow(null) === null);
@@ -315,7 +356,8 @@ export class RunCleanUp extends CleanUp {
 }
 
 /**
- * A scope that was shielded before the cancellation may be a loop in the background, so only its work counts, not its sleeps and waits.
+ * True if the end of the run waits for this operation: it has outlived its cancellation, or a shield protects it from one. The sleeps and
+ * waits of an earlier shield do not count, because they may never end.
  */
 function isCleaningUp({ scope, work }: Operation): boolean {
   if (scope.cancelledBy !== null) return true;

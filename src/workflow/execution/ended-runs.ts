@@ -1,8 +1,8 @@
 /**
- * Replay in memory. ReplayedRun feeds a recorded history to a workflow function; EndedRuns uses it to answer queries to ended runs, by
- * replaying the history without its last event.
+ * Replay in memory. ReplayedRun feeds a recorded history to a workflow function. EndedRuns uses it to answer queries to ended runs: a query
+ * reads the function's local variables, which only a replay can restore.
  *
- * Invariant: at most `ENDED_MAX` ended runs are cached. Each stays for a while, because more queries usually follow.
+ * Invariant: at most `ENDED_MAX` ended runs are cached. Each stays for `KEEP_MS` after its last query, because more usually follow.
  */
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunEvent } from "../../model/history-event.ts";
@@ -18,18 +18,16 @@ import { RunProgress } from "./run-progress.ts";
 import { TurnQueue } from "./turn-queue.ts";
 import type { DeterminismMismatch } from "./verification.ts";
 
-/** Maximum number of cached ended runs. */
+/** Maximum number of cached ended runs. If all are being queried, a query to another run waits. */
 const ENDED_MAX = 16;
 /** How long a run stays cached after its last query, in ms. */
 const KEEP_MS = 10_000;
 
-/** A run that has ended, and how its history is read. */
 interface EndedRun extends Pick<ReplayOptions, "run" | "definition"> {
-  /** All events but the last one. */
+  /** Reads the history without its last event, the run's end, which would close the executor. */
   readonly events: () => Promise<readonly RunEvent[]>;
 }
 
-/** Result of a query. */
 type EndedQueryResult<T> =
   | { readonly type: "answered"; readonly answer: T }
   /** The code on this node takes a different path than the run did. */
@@ -37,12 +35,12 @@ type EndedQueryResult<T> =
 
 interface CachedRun {
   readonly replayed: Promise<ReplayedRun>;
-  /** Number of queries in progress. */
+  /** Number of queries in progress. The run is evicted only at 0. */
   asking: number;
   timer: TimerHandle | null;
 }
 
-/** Cache of replayed ended runs. */
+/** Answers queries to ended runs. It caches their replayed functions, so that a series of queries costs one replay. */
 export class EndedRuns {
   readonly #options: Pick<ReplayOptions, "settings" | "scheduler" | "guard">;
   /** By run id, least recently queried first. */
@@ -152,7 +150,7 @@ export class EndedRuns {
         replay.close();
       },
       () => {
-        // The callers of `ask` have received this error.
+        // The replay failed, so there is nothing to close. The callers of `query` have received the error.
       },
     );
   }
@@ -183,7 +181,7 @@ interface ReplayOptions {
   readonly settings: ExecutorSettings;
   readonly scheduler: Scheduler;
   readonly guard: RunGuard;
-  /** Decides which events a graph emits. @defaultValue it emits none */
+  /** Says which events of a graph this node has already emitted, so that the replay emits only the rest. @defaultValue it emits none */
   readonly progress?: RunProgress | undefined;
 }
 
@@ -198,7 +196,10 @@ export class ReplayedRun implements ExecutorOwner {
   readonly executor: RunExecutor;
   /** Values that differ from the committed ones, if `settings` enables the comparison. */
   readonly mismatches: DeterminismMismatch[] = [];
-  /** False unless the run goes on after the events that are fed. */
+  /**
+   * The answer to a marker without a record after the last event. False suits an ended run; a caller that replays an active run replaces
+   * it.
+   */
   isPatchedAtEnd = (): boolean => false;
   readonly #turns: TurnQueue;
   readonly #stopWatching: () => void;
@@ -241,7 +242,10 @@ export class ReplayedRun implements ExecutorOwner {
     });
   }
 
-  /** Runs the function to its end. Call it when the run ended after the events that were fed. Stops at a marker if `isOldBranch` is false. */
+  /**
+   * Lets a function that waits in `ctx.patched` after the last event continue, by answering false: an ended run without a record of the
+   * marker took the old branch. Leaves the function waiting once `isOldBranch` returns false.
+   */
   async runToEnd(isOldBranch = (): boolean => true): Promise<void> {
     while (isOldBranch() && this.executor.patches?.runToEnd() === true) {
       await new Promise<void>((resolve, reject) => {
@@ -251,7 +255,7 @@ export class ReplayedRun implements ExecutorOwner {
     }
   }
 
-  /** Resolves when the macrotask no longer belongs to the function. */
+  /** Resolves outside of the last turn's macrotask, in which the caller's own unhandled rejections would be taken for the function's. */
   afterTurn(): Promise<void> {
     return this.#turns.afterTurn();
   }

@@ -1,13 +1,19 @@
-/** Remembers which operation each error came from, so that a run that fails can name the operations that made it fail. */
+/**
+ * Remembers which operation each error came from, so that a failed run can record the operations that made it fail. A fork uses them to
+ * choose its fork point.
+ */
 
 /** The key of the operation that each error came from. */
 const sources = new WeakMap<object, string>();
-/** Maximum number of errors that are read behind one. */
+/** Limit on the errors that are collected from one error and its causes. They come from user code, so there may be any number. */
 const ERRORS_MAX = 10_000;
-/** Maximum length of all keys that a failure names. A fork also repairs the failed steps after the first. */
+/** Limit on the total length of the keys that a failure records. Omitting some is harmless: a fork also repeats the later failed steps. */
 const KEYS_LENGTH_MAX = 8192;
 
-/** Notes that an error came from an operation. So did its causes, which the function may throw instead. Returns the error. */
+/**
+ * Notes that an error came from the operation `key`, and returns it. Its causes are noted too, because the function may rethrow one of
+ * them.
+ */
 export function cameFrom<E>(error: E, key: string): E {
   for (const one of errorsIn(error)) sources.set(one, key);
   return error;
@@ -20,7 +26,7 @@ export function sourcesOf(error: unknown): string[] {
   return [...keys].filter((key) => (length += key.length) <= KEYS_LENGTH_MAX);
 }
 
-/** Returns an error with all that it wraps. */
+/** Returns an error and all errors nested in it: causes, and the parts of an AggregateError or a SuppressedError. */
 function errorsIn(error: unknown): Set<object> {
   const found = new Set<object>();
   const add = (one: unknown): void => {
@@ -33,7 +39,7 @@ function errorsIn(error: unknown): Set<object> {
       for (const next of [cause, inner, suppressed]) add(next);
       if (Array.isArray(errors)) errors.slice(0, ERRORS_MAX).forEach(add);
     } catch {
-      // A getter of the user's error threw. The others still count.
+      // A getter of the user's error threw. Skip what that error wraps, and continue with the other errors.
     }
   }
   return found;

@@ -1,4 +1,4 @@
-/** Options, settings and owner of an executor. */
+/** The interface between an executor and its owner, which is the engine or, for a replay in memory, a `ReplayedRun`. */
 
 import type { StepFn } from "../../api/context.ts";
 import type { AnyWorkflowFn } from "../../api/definition.ts";
@@ -17,6 +17,7 @@ import type { DeterminismMismatch } from "./verification.ts";
 
 /** Settings shared by the executors of a group. */
 export interface ExecutorSettings {
+  /** Whether a function that awaits something other than a context call blocks its run, or only causes a warning. */
   readonly nonDurableAwait: "error" | "warn";
   /** With `nonDurableAwait: "warn"`, how long an event waits for the function to create its key, in ms. */
   readonly foreignAwaitMs: number;
@@ -25,7 +26,7 @@ export interface ExecutorSettings {
   readonly verifyDeterminism: "always" | "sampled" | "off";
   /** Reports non-deterministic calls in turns. @defaultValue none */
   readonly callGuard?: CallGuard | undefined;
-  /** @defaultValue none */
+  /** Lets a test runtime count and replace steps. @defaultValue none */
   readonly interceptStep?: StepInterceptor | undefined;
   /** The application's interceptors of steps. @defaultValue none */
   readonly wrapStep?: StepWrapper | undefined;
@@ -47,9 +48,9 @@ export interface RunWarning {
 export interface TurnWork {
   /** Operations that were created, in order; some may already be settled. */
   readonly created: readonly Operation[];
-  /** Operations settled by something other than their own event. Their outcome is no longer needed. */
+  /** Operations that were settled without their own event, as by a cancellation. The leader can drop their tasks and timers. */
   readonly released: readonly Operation[];
-  /** Steps that were stopped, or were cancelled after that. They stay pending: see {@link Operation.stoppedBy}. */
+  /** Steps that were stopped. A step is listed again if its scope is cancelled later. They stay pending: see {@link Operation.stoppedBy}. */
   readonly stopped: readonly Operation[];
 }
 
@@ -58,44 +59,50 @@ export interface ExecutorOwner {
   readonly settings: ExecutorSettings;
   /** The executor has something to deliver: the owner must call `turn` and then `drained`. */
   ready(executor: RunExecutor): void;
-  /** A turn has drained. */
+  /** A turn has drained, so the leader can dispatch what the function has asked for in it. */
   drained(executor: RunExecutor, work: TurnWork): void;
   /** A turn has drained, and the next event waits for an operation that the function has not created. */
   waitsForKey(executor: RunExecutor): void;
-  /** The run is blocked on this node. */
+  /** The executor has stopped with this error. The run has not failed, and nodes with other code may continue it. */
   blocked(executor: RunExecutor, error: Error): void;
-  /** Reports a warning about the run. */
   warned(executor: RunExecutor, warning: RunWarning): void;
   /** This node computed a value that differs from the committed one. The run continues with the committed value. */
   mismatched(executor: RunExecutor, mismatch: DeterminismMismatch): void;
-  /** Reports the trace context of the run's start. Hosts that run no steps do not need it. */
+  /** Passes on the trace context of the run's start, for the spans of its steps. An owner that runs no steps omits this. */
   traced?(executor: RunExecutor, trace: string): void;
-  /** Reports the run's metadata. Hosts that run no steps do not need it. */
+  /** Passes on the run's metadata, for its steps to read. An owner that runs no steps omits this. */
   metadataSet?(executor: RunExecutor, metadata: RunMetadata): void;
-  /** The logger of a run, before LiveLogger gates it. */
+  /** Returns a logger for the run that always writes. `RunExecutor.logger` wraps it to be silent in a replay. */
   loggerOf(executor: RunExecutor): Logger;
-  /** True while a step's function of this run is running on this node. */
+  /** True while an attempt of this run is running on this node. A context call outside of a turn is then taken to come from that step. */
   hasClosures(executor: RunExecutor): boolean;
   /**
-   * Returns the answer to a marker that has no record. Null if this node does not lead, or if an earlier leader may have consumed the next
-   * event, and so has passed the marker's place.
+   * Returns the leader's answer to a marker that has no record (patches.ts). Returns null if this node does not lead, or if an earlier
+   * leader may have consumed the next event, and so may have taken the run past this point on the old branch.
    */
   decidePatch?(executor: RunExecutor, key: string): boolean | null;
-  /** True while the leader retains timers that the function has not created, because a marker has no answer yet. */
+  /** True while the leader retains timers that the function has not created, because the old branch of an unanswered marker may need them. */
   hasToCleanUp?(executor: RunExecutor): boolean;
-  /** Answers `ctx.isPatched` after the last event, for an owner that gets no more. Otherwise the function guesses. */
+  /** Answers `ctx.isPatched` after the last event, for an owner that will get no more events. Without it, true is assumed (patches.ts). */
   readonly isPatchedAtEnd?: () => boolean;
-  /** The form of a marker may have changed the order of the calls with this counter, such as `step:label`. */
+  /** Warns that a marker may have made calls of one name, such as `step:label`, swap their keys and results (marker-order.ts). */
   reordered(executor: RunExecutor, marker: string, name: string): void;
-  /** The history contradicts the answer that a marker got here. The owner may replace the executor; otherwise the run is blocked. */
+  /** The history contradicts the answer that this node gave to a marker. The engine then replays the run with a new executor. */
   answeredWrongly?(executor: RunExecutor): void;
   /** Calls back after `delayMs`, as a macrotask. */
   delay(callback: () => void, delayMs: number): void;
 }
 
 /**
- * State of an executor. `evaluating`: conditions are being evaluated. `querying`: a query is running. `closed`: the run has ended. `dropped`:
- * this executor was discarded, but its run continues.
+ * - `idle`: between turns, with nothing to deliver.
+ * - `ready`: the owner has been asked for a turn.
+ * - `turn`: the function is running, and may make context calls.
+ * - `evaluating`: the predicates of conditions are running.
+ * - `querying`: user code that only reads is running, such as the handler of a query.
+ * - `waitingForKey`: the next event is for an operation that the function may still create after a non-durable await.
+ * - `blocked`: this node cannot continue the run.
+ * - `closed`: the run has ended.
+ * - `dropped`: this executor was discarded, but its run continues.
  */
 export type ExecutorState =
   | "idle"
@@ -125,8 +132,8 @@ export interface ExecutorOptions {
 }
 
 /**
- * Returns the function to run instead of a step's own. Called once for each step operation that is created. Test runtimes use it to count
- * and replace steps. `wrap` applies the application's interceptors. `undoes` is set for a compensation, as in `CallFacts`.
+ * Returns the function to run instead of a step's own. Called once for each step that is created. Test runtimes use it to count and replace
+ * steps. `wrap` applies the application's interceptors. `undoes` is set for a compensation, and says what it undoes.
  */
 export type StepInterceptor = (
   stepName: string,
@@ -143,10 +150,10 @@ export function intercepted(
   { settings, run }: RunExecutor,
 ): OperationOptions {
   const { work, name } = options;
-  // A graph applies them to the function of its node, whose result is not yet that of the step.
+  // A graph applies the interceptors itself, so that they see what the node's function returns and not what the step stores.
   if (work.type !== "step" || work.isGraphNode === true) return options;
   const { interceptStep, wrapStep = UNWRAPPED } = settings;
-  // The steps of a schedule are not the application's code.
+  // The steps of the built-in schedule workflow are not the application's code, so its interceptors must not see them.
   const wrap = run.workflowName === SCHEDULE_WORKFLOW ? UNWRAPPED : wrapStep;
   return {
     ...options,

@@ -8,6 +8,9 @@
  * Invariants: events are consumed in order of seq, each once; an operation is settled by a history event, or by local state derived from
  * the history; the function changes nothing outside of its turns (except with `nonDurableAwait: "warn"`); once the executor is dropped,
  * its function has no effect.
+ *
+ * A *non-durable* or *foreign* await is one of anything but a context call. The function then continues outside of a turn, at a moment that
+ * no replay can reproduce.
  */
 
 import type { DeadLetter } from "../../api/description.ts";
@@ -58,7 +61,7 @@ export type { ExecutorOwner, ExecutorSettings, RunWarning, TurnWork } from "./ex
 /** One run on one node. Other files change it only through methods; contexts see it as a `ContextHost`. */
 export class RunExecutor implements TurnTaker {
   readonly run: ActiveRun;
-  /** `run.runId`, which allocates a copy on every access. */
+  /** `run.runId`, cached because that getter allocates a copy on every access. */
   readonly runId: Uint8Array;
   readonly settings: ExecutorSettings;
   readonly steps: StepOptionsReader;
@@ -72,26 +75,29 @@ export class RunExecutor implements TurnTaker {
   readonly call: Readonly<FunctionExecution>;
   readonly inspector: RunInspector;
   readonly #delivery: Delivery;
-  /** True for the run of all commands, which one value of a type that this node lacks must not block. */
+  /**
+   * True for the built-in workflow that orders the application's commands. It leaves instances of registered types encoded, because
+   * otherwise one value of a type that this node lacks would block all commands.
+   */
   readonly #passesValuesOn: boolean;
   // Created on first use: most runs need none of them.
   #queries: Queries | null = null;
   #conditions: Conditions | null = null;
   #patches: Patches | null = null;
   #state: ExecutorState = "idle";
-  /** The condition that is settled in the next turn. */
+  /** A condition whose predicate returned true or threw after the last turn. The next turn settles it, ahead of any event. */
   #evaluated: EvaluatedCondition | null = null;
-  /** The outcome, kept by a fork, that is delivered in the next turn. */
+  /** In a fork: a kept outcome whose operation the function has created. The next turn delivers it, ahead of any event. */
   #kept: RunEvent | null = null;
-  /** Waits that may never have been awaited; null if there are none. */
+  /** Sleeps and waits that the function has not awaited so far; null for none. If it returns without doing so, a warning names them. */
   #waits: Operation[] | null = null;
   #logger: Logger | null = null;
-  /** How the run ended, once it has. */
+  /** How the run ended, for the error that a later context call gets; null while it is active. */
   #closedStatus: string | null = null;
-  /** The id by which the guard knows this executor; 0 before the first turn. */
+  /** The id that `RunGuard.turnStarted` has given this executor, to be passed back with each turn; 0 before the first. */
   #watchId = 0;
   #blockedBy: Error | null = null;
-  /** `isLive` when the executor was dropped. Its steps may still run, and log. */
+  /** The value of `isLive` when the executor was dropped; null until then. It decides whether steps that are still running may log. */
   #wasLive: boolean | null = null;
 
   constructor({ run, runId, progress, fn, owner, steps }: ExecutorOptions) {
@@ -130,20 +136,18 @@ export class RunExecutor implements TurnTaker {
     return this.#patches;
   }
 
-  /** Returns `patches`, and creates them on first use. */
   usePatches(): Readonly<Patches> {
     return (this.#patches ??= new Patches(this));
   }
 
-  /** True if this node leads and the function is not replaying: the run is live, or was hydrated for a new event. */
+  /** True if this node leads and the function is past its replay, so what it does happens for the first time. */
   get isLive(): boolean {
     return this.#wasLive ?? this.progress.isPastReplay(this.consumedThrough);
   }
 
-  /** Logs only while the run is live. */
+  /** The run's logger. It writes only while `isLive`, because otherwise every node and every replay would repeat each line. */
   get logger(): Logger {
     this.#logger ??= wrapLogger(this.owner.loggerOf(this), (logger, level, fields, message) => {
-      // Replay and other nodes repeat no line.
       if (this.isLive) logger[level](fields, message);
     });
     return this.#logger;
@@ -170,7 +174,7 @@ export class RunExecutor implements TurnTaker {
     return !this.#awaitsForeign;
   }
 
-  /** True from the delivery of an event until its turn has drained, including the conditions that it satisfied. */
+  /** True from the delivery of an event until its turn has drained, and the turns of the conditions and kept outcomes that follow from it. */
   get isInTurn(): boolean {
     if (this.#state === "turn" || this.#state === "evaluating") return true;
     return this.#state === "ready" && (this.#evaluated !== null || this.#kept !== null);
@@ -194,7 +198,8 @@ export class RunExecutor implements TurnTaker {
   /** Closes the executor because the run has ended. `last` is its last event. */
   close(status: string, last?: RunEvent): void {
     if (this.#state === "closed") return;
-    // A function that has not consumed all events may still end differently.
+    // Compare this node's ending with the committed one only if the function has consumed all events before it, and has not guessed the
+    // answer to a marker. Otherwise the two may differ although the code is deterministic.
     const hasSeenAll = last !== undefined && this.consumedThrough >= last.seq - 1;
     if (hasSeenAll && !isHalted(this.#state) && !this.#patches?.isGuessing)
       this.inspector.verifyEnding(this.call.ending, last);
@@ -211,7 +216,7 @@ export class RunExecutor implements TurnTaker {
 
   // ---- turns
 
-  /** Delivers the head of the queue, or settles the condition that holds. */
+  /** Starts a turn. It delivers the first there is of: an evaluated condition, a fork's kept outcome, a marker's answer, the next event. */
   turn(guard: RunGuard): void {
     this.#watchId = guard.turnStarted(this.run, this.#watchId);
     this.call.throws?.maybeBlock();
@@ -223,7 +228,8 @@ export class RunExecutor implements TurnTaker {
       invariant(this.#kept === null, "one turn settles both a condition and a fork's outcome");
       this.#evaluated = null;
       this.operations.release(evaluated.operation);
-      // An operation without a key continues the turn before it.
+      // The calls after a condition follow the same step as the condition did (`OperationTable.follows`). The engine's own waits have no
+      // key, and leave that as it is, because they only continue the previous turn.
       if (evaluated.operation.key !== "") this.operations.follow(evaluated.operation.follows);
       settleEvaluated(evaluated);
       return;
@@ -251,14 +257,15 @@ export class RunExecutor implements TurnTaker {
     if (this.#state === "waitingForKey") this.owner.waitsForKey(this);
     if (this.#state !== "turn") return;
     this.#state = "evaluating";
-    // Without the marker, the code after it would have run in this turn, so its answer comes first.
+    // Conditions wait while `ctx.patched` needs an answer. Without the marker, the code after it would have run before they are evaluated,
+    // and adding a marker must not change that order.
     const isAsking = this.#patches?.isOpen === true && this.call.rules.answersMarkersFirst;
     if (this.#conditions !== null) this.settings.callGuard?.start(this);
     this.#evaluated = isAsking ? null : (this.#conditions?.evaluate() ?? null);
     this.settings.callGuard?.stop(this);
     if (this.#evaluated === null && this.call.fork !== null && !isHalted(this.#state))
       this.#kept = this.call.fork.take();
-    // A predicate may have caused its own run to be dropped, or a fork may be blocked.
+    // The calls above may have halted this executor: predicates are user code, and a failed check of a fork blocks the run.
     if (isHalted(this.#state)) return;
     if (this.#evaluated !== null || this.#kept !== null) {
       this.#state = "ready";
@@ -269,7 +276,7 @@ export class RunExecutor implements TurnTaker {
     if (this.call.throws?.maybeBlock() === true) return;
     if (this.#awaitsForeign) {
       this.#onNonDurableAwait();
-      // That may have blocked the run.
+      // Unless non-durable awaits are allowed, the run is blocked at this point.
       if (isHalted(this.#state)) return;
     }
     if (this.run.suspendedThrough !== null) this.inspector.checkSuspension();
@@ -277,7 +284,8 @@ export class RunExecutor implements TurnTaker {
     const created = this.operations.takeCreated();
     if (this.pause.hasResumed && this.consumedThrough === this.events.cancelSeq)
       this.pause.cancelConsumed();
-    // A guess must not abort the attempts of a worker: they are reported once it is confirmed.
+    // A follower that has guessed a marker's answer (patches.ts) may be on the wrong branch. Reporting the steps that it cancels there
+    // would abort attempts that it runs as a worker, so they are reported only once the guess is confirmed.
     const isGuessing = this.#patches?.isGuessing === true;
     const released = isGuessing ? [] : this.operations.takeReleased();
     const stopped = isGuessing ? [] : this.operations.takeStopped();
@@ -314,29 +322,32 @@ export class RunExecutor implements TurnTaker {
     return true;
   }
 
-  /** Evaluates a predicate for the first time. The predicate may use only the time from the context. */
+  /** Evaluates the predicate of a new condition. Context calls throw meanwhile, apart from reading the time, so it creates no operation. */
   evaluate(predicate: () => boolean): PredicateAnswer {
     const before = this.#state;
     this.#state = "evaluating";
     const answer = evaluatePredicate(predicate);
-    // The predicate may have caused its own run to be dropped.
+    // The predicate is user code, and may have caused this executor to be dropped. Do not revive it.
     if (!isHalted(this.#state)) this.#state = before;
     return answer;
   }
 
-  /** Calls a user function between turns. It may use only the time from the context, so it changes nothing. */
+  /** Calls user code that must only read, such as the handler of a query. Context calls throw meanwhile, apart from reading the time. */
   callBetweenTurns<T>(read: () => T): T {
     const before = this.#state;
     this.#state = "querying";
     try {
       return detached(read);
     } finally {
-      // The function may have caused its own run to be dropped.
+      // The user's code may have caused this executor to be dropped. Do not revive it.
       if (!isHalted(this.#state)) this.#state = before;
     }
   }
 
-  /** Creates an operation. In a cancelled scope it is rejected at once. While the run only cleans up, any other never settles. */
+  /**
+   * Creates an operation. In a cancelled scope it is rejected at once. While the run cleans up, an operation that is not part of the
+   * clean-up never settles, so that a loop which catches every error cannot spin.
+   */
   create(options: OperationOptions): Operation {
     const { interceptStep, wrapStep } = this.settings;
     const chosen = (interceptStep ?? wrapStep) === undefined ? options : intercepted(options, this);
@@ -349,10 +360,11 @@ export class RunExecutor implements TurnTaker {
     );
     if (isHalted(this.#state)) return operation;
     if (this.call.isCleaningUp && !this.cleanUp.admits(operation)) return operation;
-    // Waits and timers may be in a race with a later wait. Other operations need tracking only while a wait is open.
+    // A wait that has lost a `Promise.race` must not take a signal, and that shows only if the winner's promise is tracked
+    // (promise-listeners.ts). Waits and timers are always tracked, and other operations only while a wait for a signal is open.
     const isRacing = WORK_KINDS[options.work.type].isWaiting;
     if (isRacing || this.signals.hasOpenWait) void trackUnder(this.call.rules, operation.promise);
-    // A step that is not awaited may enter a race after it has ended.
+    // A step that was created earlier in this turn may be in a race with this wait too.
     if (isRacing && this.call.rules.tracksAllRaces) this.operations.trackSteps();
     this.operations.add(operation);
     this.call.fork?.created(operation);
@@ -372,7 +384,7 @@ export class RunExecutor implements TurnTaker {
     }
   }
 
-  /** Offers pending operations to the dispatcher again: after this turn, or soon if none is in progress. */
+  /** Offers steps that a graph has kept waiting to the dispatcher again: after this turn, or soon if no turn is in progress. */
   offerAgain(operations: Iterable<Operation>): void {
     for (const operation of operations) this.operations.offer(operation);
     if (this.#state !== "turn") this.#drainSoon("idle");
@@ -385,7 +397,7 @@ export class RunExecutor implements TurnTaker {
     scope.end();
   }
 
-  /** Blocks the run. It has not failed: other code may be able to continue it. */
+  /** Blocks the run on this node, where it stays cached until it is retried. It has not failed: corrected code can continue it. */
   block(error: unknown): void {
     if (isHalted(this.#state)) return;
     this.#blockedBy = error instanceof Error ? error : new Error(String(error));
@@ -395,16 +407,19 @@ export class RunExecutor implements TurnTaker {
 
   // ---- private
 
-  /** True if the function has not ended and waits for nothing that the log could deliver. */
+  /** True if the run is not over, yet waits for nothing that the log could deliver. So its code must be in a non-durable await. */
   get #awaitsForeign(): boolean {
     if (this.operations.awaitable > 0) return false;
     const { isCalled, ending, hasEnded } = this.call;
     if (!isCalled || ending !== null) return false;
-    // A function may wait indefinitely while its handlers do the work.
+    // The exception is a function that waits forever on purpose, and whose handlers wait for messages.
     return hasEnded || this.signals.handlers === 0 || this.signals.running > 0;
   }
 
-  /** Called when the function's last turn has drained and it has not created the key of the next event. */
+  /**
+   * Handles an event whose operation the function has not created. That is a divergence, unless non-durable awaits are allowed: then the
+   * function may still be in one, and gets `foreignAwaitMs` to create the operation.
+   */
   #waitForKey(event: RunEvent, key: string): void {
     if (this.settings.nonDurableAwait === "error") {
       this.block(this.inspector.divergence(event.seq, key));
@@ -452,7 +467,7 @@ export class RunExecutor implements TurnTaker {
   }
 }
 
-/** The first dead letter of a graph, and the number of all. */
+/** The first dead letter of a graph, and how many the graph has in total. */
 export type DeadLettersNote = DeadLetter & { readonly count: number };
 
 /**
@@ -462,7 +477,7 @@ export type DeadLettersNote = DeadLetter & { readonly count: number };
 function outsideOfTurn(executor: RunExecutor, closedStatus: string | null): string | null {
   const { state, owner } = executor;
   const isInStep = owner.hasClosures(executor);
-  // Calls of a dropped function are ignored, but one of its steps may still be running.
+  // The calls of a dropped function are ignored. But a call from one of its steps, which may still be running, is a misuse.
   if (state === "dropped" && !isInStep) return null;
   if (state === "evaluating") return "inside the predicate of a condition";
   if (state === "querying") {

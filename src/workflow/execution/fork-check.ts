@@ -1,11 +1,29 @@
 /**
- * ForkCheck finds a kept result that would go to another call than the one that made it. A key is a count, so it names the same call only
- * while the fork takes the path of the old run. Each call is compared with the old call of its key, by what the two follow.
+ * ForkCheck blocks a fork before a kept result goes to the wrong call. A key counts calls, so it names the same call only while the fork
+ * takes the path of its source, the *old run*. For example, a loop checks and pays two people, and the first check fails:
  *
- * A fork may skip old calls, such as those in a `catch`, and make new ones. It may not take the result of a branch that is still waiting,
- * skip a later round of the step that failed, or go back to a call that it has skipped.
+ * ```
+ * old run                                        fork
+ * 0 RunStart                                     0 RunStart
+ * 1 check#0 failed  follows 0  <- fork point     1 check#1 ok  kept
+ * 2 check#1 ok      follows 1                    2 pay#0 ok    kept
+ * 3 pay#0 ok        follows 2                    3 check#0 ok  its own
+ * 4 RunFail         failed by check#0              blocked: pay#0 is called, but check#1 was not
+ * ```
  *
- * Invariant: the calls of a turn are checked before any of them gets a result or is dispatched. The verdict follows from the history.
+ * `pay#0` paid the second person in the old run, but means the first in the fork. To notice that, each call is compared with the old call
+ * of its key, by the calls that the two *follow*: the last that their branch of the function had completed. A fork may skip old calls, such
+ * as those in a `catch`, and make new ones. It may not take the result of a branch that is still waiting, skip a later round of the step
+ * that failed, or go back to a call that it has skipped.
+ *
+ * These signs are not proofs, so the fork is blocked instead of being given the result of another key. A wrong block costs an operator's
+ * time, but a wrong result could pay twice.
+ *
+ * A *call* here is a step or a call to another run. A key's *counter* is the key without its last number. Its *shape* is the key without
+ * any numbers, which all *rounds* of a loop or map share.
+ *
+ * Invariant: the calls of a turn are checked before any of them gets a result or is dispatched. The check depends only on the history, so
+ * all nodes agree.
  */
 import { compareOperationKeys, scopeOfKey } from "../../model/base/operation-key.ts";
 import {
@@ -17,30 +35,37 @@ import {
 import type { RunExecutor } from "./executor.ts";
 import type { Operation } from "./operation.ts";
 
-/** A call that cannot go on, and why. */
+/** The call at which a fork is blocked, and the reason that the operator is given. */
 export interface Mismatch {
   readonly key: string;
   readonly reason: string;
 }
 
-/** The checks of one fork on this node. */
+/** Follows one fork's progress through the calls of the old run, which the fork's RunStart lists. */
 export class ForkCheck {
   readonly #executor: RunExecutor;
   readonly #checks: ForkChecks;
   readonly #copiedThrough: number;
   readonly #calls: ReadonlyMap<string, OldCall>;
-  /** Number of old calls of each shape. */
+  /** Number of old calls of each shape. A call whose shape occurs once cannot be confused with another round. */
   readonly #shapes = new Map<string, number>();
   readonly #failedShapes = new Set<string>();
-  /** The old calls with results that the fork has not reached, by their counter. */
+  /** The old calls with kept results that the fork has not made yet, by counter. */
   readonly #results = new Map<string, Set<OldCall>>();
-  /** The same, by their counter and the key that they follow. */
+  /**
+   * The old calls that may have had an effect and that the fork has not made yet, by `placeOf`. A new call in such a place may repeat one.
+   */
   readonly #unclaimed = new Map<string, Set<OldCall>>();
-  /** For each step that has ended, by seq: the last old call in its branch. */
+  /** For the outcome of each call, by seq: the key of the last old call in its branch. It translates `Operation.follows` to the old run. */
   readonly #branches = new Map<number, string>([[0, START_CALL]]);
-  /** `moved`: another branch than in the old run has made the call. */
+  /**
+   * What the fork has done with each old call that it has reached or passed. `moved`: it made the call from another place than the old run.
+   */
   readonly #states = new Map<OldCall, "made" | "moved" | "skipped">();
-  /** The results that went to another branch because their names are used once, by shape. */
+  /**
+   * Keys of the calls that were allowed from another branch because their shape was unique, by shape. A second call of that shape blocks
+   * the fork, because the kept result may belong to either.
+   */
   readonly #doubted = new Map<string, string>();
   #created: Operation[] = [];
 
@@ -60,17 +85,19 @@ export class ForkCheck {
     }
   }
 
-  /** True for a result from after the failure that is kept although no caller chose that. */
+  /** True if the old run got this result after its failure, and the fork keeps it only by default: its caller did not set `afterFailure`. */
   isUndecided(key: string): boolean {
     return !this.#checks.isChosen && this.#calls.get(key)?.fate === "afterFailure";
   }
 
-  /** Called with each new step and call to another run. */
+  /** Queues a new call for the `check` after its turn. */
   created(operation: Operation): void {
     this.#created.push(operation);
   }
 
-  /** Called when one of them gets the outcome with this seq. */
+  /**
+   * Notes that a call has got the outcome with this seq. A call that the old run did not make leaves its branch at the old call before it.
+   */
   passed({ key, follows }: Operation, seq: number): void {
     const isOld = seq <= this.#copiedThrough || this.#calls.has(key);
     this.#branches.set(seq, isOld ? key : (this.#branches.get(follows) ?? ""));
@@ -81,7 +108,7 @@ export class ForkCheck {
     if (this.#created.length === 0) return null;
     const created = this.#created.filter(({ isSettled }) => !isSettled);
     this.#created = [];
-    // An earlier fork has passed these turns, perhaps with other checks.
+    // The old run got past this copied turn, so it must not block the fork, whose checks may differ. Only note which calls were made.
     const isPassed = this.#executor.consumedThrough < this.#checks.passedThrough;
     const checks = [this.#againstOldCall, this.#againstOtherCalls];
     for (const check of isPassed ? checks.slice(0, 1) : checks) {
@@ -93,6 +120,7 @@ export class ForkCheck {
     return null;
   }
 
+  /** Notes that the fork has made the old call of this key. Returns a reason to block if the two may not be the same call. */
   readonly #againstOldCall = (operation: Operation): string | null => {
     const call = this.#calls.get(operation.key);
     if (call === undefined) return null;
@@ -106,7 +134,8 @@ export class ForkCheck {
         : this.#nextResult(call);
     if (wasSkipped && (later !== undefined || (call.fate !== "other" && call.fate !== "repeated")))
       return "the fork has already used a later result";
-    // Without the option it is not the error handling of the old run: it is a new call, or the one after that.
+    // The old call had `afterFailure: "repeat"`. If this call lacks that option, it comes from another line of code. It may then be the old
+    // run's next call of that counter, whose effect it would repeat.
     const isOther = call.fate === "repeated" && operation.facts?.afterFailure !== "repeat";
     if (isOther && later !== undefined && !this.#hasRoundBetween(call, later))
       return `the old run may have made that call as ${later.key}`;
@@ -114,7 +143,7 @@ export class ForkCheck {
     let last = call.follows;
     for (; last !== null && !this.#states.has(last); last = last.follows) skipped.push(last);
     const waiting = this.#waitingBranch(operation, call, last);
-    // Without recorded calls, what a call follows is guessed from times, which holds only for a run that does one thing at a time.
+    // Before replay rules 3, what an old call followed is estimated from times. That is unreliable with parallel calls, so allow the call.
     if (waiting === null && !this.#isRecorded && this.#executor.operations.awaitable > 1)
       return null;
     const isSibling = ({ key }: OldCall): boolean =>
@@ -125,14 +154,14 @@ export class ForkCheck {
     const before = round?.key ?? waiting;
     if (before === null) for (const one of skipped) this.#states.set(one, "skipped");
     else if (!stands(call)) this.#states.set(call, "moved");
-    // A race or a pool of workers may make the same call from another branch.
+    // In a race or a pool, another branch may rightly make the same call. Allow that if neither the call nor its predecessor has rounds.
     else if (round === undefined && this.#isOnly(call.key) && this.#isOnly(last?.key ?? ""))
       this.#doubted.set(shapeOf(call.key), call.key);
     else return `the old run made that call after ${before}, and the fork makes it from elsewhere`;
     return null;
   };
 
-  /** Finds a call that is going to run although the old run has made it under another key. */
+  /** Returns a reason to block if the old run may have made this call under another key, so that running it would repeat an effect. */
   readonly #againstOtherCalls = ({ key, follows }: Operation): string | null => {
     const doubted = this.#doubted.get(shapeOf(key)) ?? key;
     if (doubted !== key) return `the result of ${doubted} may be that of this call`;
@@ -152,7 +181,10 @@ export class ForkCheck {
     return null;
   };
 
-  /** Returns the key after which the old run made a call, if that branch of the fork is not the caller and has not ended. */
+  /**
+   * Detects a call that takes the key of another branch. If the branch that made `call` in the old run is still waiting in the fork, or has
+   * moved, returns the key after which it made the call. `last` is the nearest predecessor of `call` that the fork has reached.
+   */
   #waitingBranch(operation: Operation, call: OldCall, last: OldCall | null): string | null {
     const { waitedFor } = call;
     if (call.key.startsWith(scopeOfKey(waitedFor)) && this.#isPending(waitedFor)) return waitedFor;
@@ -166,7 +198,10 @@ export class ForkCheck {
     return null;
   }
 
-  /** Under a marker that the old run did not have, returns a result ahead that a new call may replace: one of its scope, or a later round. */
+  /**
+   * If the fork has taken the new branch of a marker and the old run did not, the new call `key` may redo the work of an old one. Returns
+   * such an old call that the fork has not reached: one with a kept result in the same scope, or a later round of the failed step.
+   */
   #replacedByMarker(key: string): OldCall | undefined {
     const { fork } = this.#executor.call;
     const isNew = (marker: string): boolean =>
@@ -189,7 +224,10 @@ export class ForkCheck {
     return undefined;
   }
 
-  /** True for a later round of a step that failed, which has succeeded. */
+  /**
+   * True for another round of a step that failed, if that round did not fail itself. Skipping it would shift the keys of the calls after
+   * it.
+   */
   #isRound(call: OldCall): boolean {
     return (hasResult(call) || call.fate === "other") && this.#failedShapes.has(shapeOf(call.key));
   }
@@ -217,12 +255,12 @@ function hasResult({ fate }: OldCall): boolean {
   return fate === "kept" || fate === "afterFailure";
 }
 
-/** True if the effect of an old call stands, or may. The fork must give its key to no other call. */
+/** True if an old call has had an effect, or may have. The fork must give its key to no other call. */
 function stands(call: OldCall): boolean {
   return hasResult(call) || call.fate === "unknown";
 }
 
-/** Identifies the calls of one counter that follow one call. */
+/** Identifies a call by its counter and by the call that it follows. Unlike its key, that does not depend on its own number. */
 function placeOf(key: string, follows: string): string {
   return `${counterOf(key)}#${follows}`;
 }

@@ -1,9 +1,14 @@
 /**
- * ForkMemory holds what a fork knows about the time after its fork point: the outcomes that it keeps, and the attempts that may have run.
+ * ForkMemory has what a fork knows about its source run after the fork point: the outcomes that it keeps, and the attempts that may have
+ * run.
  *
- * A kept outcome is an event of the fork's history that another run made. The function may reach its operation only after other operations
- * have run again, or never. So it is buffered until the operation exists, and then settles it in a turn of its own, before anything is
- * dispatched.
+ * A kept outcome is an event of the fork's history that an earlier run made. The function may reach its operation only after other
+ * operations have run again, or never. So the outcome is buffered until the operation exists, and then settles it in a turn of its own,
+ * before anything is dispatched.
+ *
+ * A fork may also keep the answer to an update whose handler was cancelled in the source. The sender already has that answer, so the fork
+ * stops the handler instead of letting it continue. That includes the handler's *outside* operations, which it has created with the
+ * function's context instead of its own, and which cancelling its scope does not reach.
  *
  * Invariant: buffered outcomes whose operations exist are delivered in the order of the history.
  */
@@ -22,43 +27,51 @@ import { WORK_KINDS } from "./work-kinds.ts";
 /** A call of an update handler that the fork may have to stop. */
 interface HandlerCall {
   readonly scope: Scope;
-  /** The operations that it has created through an outer context. */
+  /** The operations that the handler has created outside of `scope`. */
   readonly outside: Operation[];
-  /** Set once it may create no more of them. */
+  /** Once set, further outside operations are rejected with this error. */
   stoppedBy?: CancelledError;
 }
 
-/** The call that the running code belongs to. It slows all promises, so it is on only while in use. */
+/**
+ * The handler call that the running code belongs to. AsyncLocalStorage slows all promises, so it is disabled when no such call is running.
+ */
 const CURRENT_CALL = new AsyncLocalStorage<HandlerCall>();
 let callsInProgress = 0;
 
-/** The memory of one fork on this node. */
+/** Hands the kept outcomes of one fork to its function. Every executor of the fork rebuilds this from the history. */
 export class ForkMemory {
   readonly inherited: ForkInheritance;
-  /** Paths of the sagas that the run before undid. They must not go on, although their cause may take longer in the fork. */
+  /**
+   * Paths of the sagas that the source run undid. The fork keeps their compensations, so they must not complete, even if the failure that
+   * undid them comes later in the fork.
+   */
   readonly undone: ReadonlySet<string>;
-  /** The error that ends those sagas. */
+  /** The error that ends the sagas in `undone`. */
   readonly undoneError: CancelledError = new CancelledError({
     what: "The saga",
     reason: "the run before this fork undid it",
   });
-  /** The calls in progress, by the paths of their scopes. */
+  /** The update handlers in progress that may have to be stopped, by the paths of their scopes. */
   readonly #calls = new Map<string, HandlerCall>();
   readonly #executor: RunExecutor;
   readonly #copiedThrough: number;
   readonly #keyOwnerOf: (key: string) => Uint8Array | undefined;
-  /** Null if the fork has nothing to check. */
+  /** Checks that kept results go to the right calls; null if the fork's RunStart lists no checks. */
   readonly check: ForkCheck | null;
-  /** Seq of the first kept event, or of the first that is not copied. A fork from there keeps no result. */
+  /**
+   * Seq of the first kept event, or else of the first that is not copied. A ForkMismatchError offers it as a fork point that keeps no
+   * result.
+   */
   #keptFrom: number;
   #mismatch: Mismatch | null = null;
-  /** Shapes of the keys that were warned of. */
+  /** The keys that `#warn` has logged, without their numbers. */
   readonly #warned = new Set<string>();
   readonly #owners: ForkOrigin["dice"];
   readonly #interrupted: ReadonlySet<string>;
-  /** By key. A child has two: its start and its end. */
+  /** The kept outcomes that wait for their operations, by key. A child run has two: its start and its end. */
   readonly #buffered = new Map<string, RunEvent[]>();
-  /** Keys of buffered outcomes whose operations may exist. */
+  /** Keys of the buffered outcomes whose operations may be pending, so that `take` need not search all of `#buffered` after each turn. */
   readonly #due = new Set<string>();
 
   constructor(executor: RunExecutor, origin: ForkOrigin, inherited: ForkInheritance) {
@@ -85,20 +98,26 @@ export class ForkMemory {
     return this.#keyOwnerOf(key) !== this.#keyOwnerOf("");
   }
 
-  /** Returns the answer of an update that the fork drops; undefined for any other. */
+  /** Returns the source run's answer to an update, if the fork keeps it. It replaces whatever the handler returns in the fork. */
   keptAnswer(key: string): Outcome | undefined {
     const command = this.#buffered.get(key)?.[0]?.command;
     return command?.type === "UpdateCompleted" ? command.outcome : undefined;
   }
 
-  /** True if a marker must be false, because the run before got past it without the new code, and an effect of that branch is kept. */
+  /**
+   * True if a marker must be false, because the source run passed it on the old branch, and the function has yet to reach a result that is
+   * kept from that path. The new branch could repeat the effect under another key.
+   */
   staysUnpatched(key: string): boolean {
     const { retracesUntil, patched } = this.inherited;
     if (retracesUntil === "" || patched.includes(key)) return false;
     return !this.#executor.operations.isCreated(retracesUntil);
   }
 
-  /** True for a kept outcome, or the settlement of a promise that the function has not made yet. */
+  /**
+   * True if an event must be buffered. A kept outcome is recognized by its run id, which is not that of the run that wrote this part of the
+   * history. The settlement of a promise has no run id, and is buffered if the function has not created the promise yet.
+   */
   isKept({ seq, command }: RunEvent, key: string): boolean {
     const { runId, operations } = this.#executor;
     const owner = this.#owners.find(({ before }) => seq <= before)?.runId ?? runId;
@@ -107,7 +126,10 @@ export class ForkMemory {
       : !operations.isCreated(key);
   }
 
-  /** Buffers an event if it is kept. */
+  /**
+   * Buffers an event if it is kept, and returns true then. A kept compensation also cancels its saga, and a kept answer to an update stops
+   * its handler, because the source run had ended them by this point.
+   */
   maybeBuffer(event: RunEvent, key: string): boolean {
     if (!this.isKept(event, key)) return false;
     this.#keptFrom = Math.min(this.#keptFrom, event.seq);
@@ -125,7 +147,10 @@ export class ForkMemory {
     return true;
   }
 
-  /** Calls an update handler, unless it has failed in the run before. With a kept result it is cancelled from the start. */
+  /**
+   * Calls an update handler so that it can be stopped when a kept answer arrives. If that answer is already here, the handler is not called
+   * (for a failure) or starts in a cancelled scope (for a result).
+   */
   async callHandler(scope: Scope, handle: () => unknown): Promise<unknown> {
     const kept = this.keptAnswer(scope.path.slice(0, -1));
     if (kept?.type === "failure") return undefined;
@@ -143,7 +168,10 @@ export class ForkMemory {
     }
   }
 
-  /** Called with each new operation. Notes one that a handler has created through an outer context. */
+  /**
+   * Passes a new operation to `check`. If it is a handler's outside operation, notes it for `#stop`, or rejects it if the handler is
+   * stopped.
+   */
   created(operation: Operation): void {
     const { key, work } = operation;
     if (WORK_KINDS[work.type].hasEffect) this.check?.created(operation);
@@ -156,7 +184,7 @@ export class ForkMemory {
     else this.#executor.operations.cancelOne(operation, call.stoppedBy);
   }
 
-  /** Cancels a handler as the run before did. Its outer operations go on if one has had an effect. */
+  /** Cancels a handler as the source run did. Its outside operations are left alone once one of them has had an effect. */
   #stop(call: HandlerCall): void {
     const { operations } = this.#executor;
     const error = new CancelledError({ what: "The update", reason: "it ended before this fork" });
@@ -166,14 +194,16 @@ export class ForkMemory {
     operations.cancel(call.scope, error);
     if (call.outside.some(({ hasEffect }) => hasEffect)) return;
     call.stoppedBy = error;
-    // If it waits in its own scope, the function may be waiting for the others.
+    // If the handler waits in its own scope, cancelling that is enough. Spare its outside operations, which the function may be awaiting.
     if (!waitsInside) for (const operation of call.outside) operations.cancelOne(operation, error);
   }
 
-  /** Called before an operation is created. A step gets what is known of its attempts in the runs before. */
+  /**
+   * Completes the options of a new operation. A step learns whose idempotency key it uses, and whether an earlier run may have started it.
+   */
   creating(options: OperationOptions): OperationOptions {
     const { key, work } = options;
-    // The function computes a plain first value of a variable again.
+    // The function has just computed this value of a variable itself, so a kept one is not used.
     if (work.type === "assign" && work.requestId === undefined) this.#buffered.delete(key);
     if (this.#buffered.has(key)) this.#due.add(key);
     if (work.type !== "step") return options;
@@ -181,7 +211,7 @@ export class ForkMemory {
     const owner = this.#keyOwnerOf(key);
     const isRenewed = owner !== undefined && Buffer.compare(owner, runId) === 0;
     const { startedBefore, pendingBefore = 0 } = this.inherited;
-    // Each start of an atMostOnce step has a record.
+    // A step that was pending in the source may have started without a record. An atMostOnce step cannot: all its starts are recorded.
     const before = Math.max(startedBefore, work.settings.isAtMostOnce ? 0 : pendingBefore);
     const wasPending = consumedThrough < before && !isRenewed;
     const mayHaveRun = wasPending || this.#interrupted.has(key);
@@ -192,7 +222,8 @@ export class ForkMemory {
   take(): RunEvent | null {
     const mismatch = (this.#mismatch ??= this.check?.check() ?? null);
     if (mismatch !== null) {
-      // The other nodes need the marker's record to get here too. Nothing else is dispatched before it.
+      // Block only once the leader's answer to a marker is recorded, because the other nodes need the record to reach the same mismatch.
+      // The delay is safe, because nothing else is dispatched before the record.
       if (this.#executor.patches?.hasUnrecorded) return null;
       const { workflowId } = this.#executor.run;
       this.#executor.block(
@@ -215,7 +246,10 @@ export class ForkMemory {
     return oldest.event;
   }
 
-  /** Called when a saga compensates. It knows only the compensations of the steps that its function has reached. */
+  /**
+   * Warns of the kept steps that a saga has not reached when it compensates. A step adds its compensation only when the function gets its
+   * result, so their effects are not undone.
+   */
   undoing({ path }: Scope): void {
     for (const [key, [event]] of this.#buffered) {
       const command = event?.command;
@@ -229,7 +263,9 @@ export class ForkMemory {
     }
   }
 
-  /** Warns once for the calls of a loop. */
+  /**
+   * Warns that a result from after the source's failure is used, which may depend on that failure. A loop gets one warning for all rounds.
+   */
   #warn(key: string): void {
     if (this.#warned.has(shapeOf(key))) return;
     this.#warned.add(shapeOf(key));

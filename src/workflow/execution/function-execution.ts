@@ -38,7 +38,10 @@ import { chooseEnding, type EndCauses, isOver, NO_CAUSES, type RunState } from "
 import type { Scope } from "./scope.ts";
 import type { EventPosition } from "./signals.ts";
 
-/** Key of the checkpoint by which the leader gives up on handlers that have a saga to undo. No operation has it: signals have names. */
+/**
+ * Key of the checkpoint by which the leader tells an ending run to stop waiting for its handlers. It takes an event if a handler has a saga
+ * to undo, because the function acts only in turns. No operation has this key: the key of a wait includes the signal's name.
+ */
 export const NO_MORE_SIGNALS_KEY = "signal#0";
 
 const NO_LIMITS: HistoryLimits = { historyEventsMax: 0, historyBytesMax: 0 };
@@ -48,11 +51,13 @@ const RUNNING: RunState = { type: "running", causes: NO_CAUSES };
 
 /** What a run passes on to its steps and to the runs that it starts, if anything. */
 export interface RunMetadata {
-  /** The metadata of its start, which other runs inherit. */
+  /** The metadata of the run's start, which the runs that it starts inherit. */
   readonly own: Metadata | undefined;
-  /** The metadata that its code reads. In a graph it includes that of the input. */
+  /** The metadata that the run's code reads. For a graph, this includes the metadata in its input. */
   readonly shown: Metadata;
-  /** True for an `onFailure` run and its descendants. */
+  /**
+   * True for a run that `onFailure` started, and its descendants. Their failures start no further such run, which could go on without end.
+   */
   readonly startsNoHandler: boolean;
 }
 
@@ -60,23 +65,26 @@ export interface RunMetadata {
 export class FunctionExecution {
   /** Set when the function is called; undefined if the run has nothing to pass on. */
   metadata: RunMetadata | undefined = undefined;
-  /** The value that the function was called with. */
+  /**
+   * The value that the function was called with. `continueAsNew` checks whether it is given this same object, which handlers may still
+   * change.
+   */
   input: unknown = undefined;
-  /** The rules by which the history is replayed. */
+  /** The run's replay rules. Until the RunStart is consumed, this is a placeholder. */
   rules: ReplayRules = rulesOf(0);
   /** The parent run; null if this run is not a child. */
   parent: ParentRef | null = null;
   /** Time for which a schedule started the run, in ms since 1970; null if no schedule did. */
   scheduledTime: number | null = null;
-  /** Bytes of the run's attributes and memo. */
+  /** Bytes of the run's attributes and memo. They count against the size limit of the input of `continueAsNew`. */
   storedBytes = 0;
-  /** History limits of the run, the same on all nodes. */
+  /** The limits on the history's size. They come from the RunStart and not from this node's options, so that all nodes agree. */
   historyLimits: HistoryLimits = NO_LIMITS;
-  /** Null unless the run is a fork that inherits outcomes or attempts from the run before it. */
+  /** The outcomes and attempts that a fork inherits from its source run; null if there are none, or the run is no fork. */
   fork: ForkMemory | null = null;
-  /** Null unless the function is the interpreter of a graph. */
+  /** The engine's services for the built-in graph workflow; null for any other workflow. */
   graph: Readonly<GraphSupport> | null = null;
-  /** Null until the function, a handler or a saga throws. */
+  /** The errors that the function, a handler or a saga has thrown, which may reveal a divergence (open-throws.ts); null until the first. */
   throws: OpenThrows | null = null;
   readonly #executor: RunExecutor;
   readonly fn: AnyWorkflowFn;
@@ -94,7 +102,6 @@ export class FunctionExecution {
     return (this.#attributes ??= new RunAttributes());
   }
 
-  /** True once the function has been called. */
   get isCalled(): boolean {
     return this.#state.causes !== null;
   }
@@ -109,24 +116,33 @@ export class FunctionExecution {
     return this.#state.type === "cleaningUp";
   }
 
-  /** True once a handler has been called after the function ended. */
+  /**
+   * True once a handler has started after the function ended, or the handlers were abandoned. The leader then closes the run to new
+   * messages, which could otherwise keep it from ever ending.
+   */
   get isCalledLate(): boolean {
     return this.#causes.handlers !== "awaited";
   }
 
-  /** While a fork replays copied events, the id of the run that seeds its random numbers; otherwise null. */
+  /**
+   * While a fork replays copied events: the id of the run that first executed them, which seeds the random numbers so that they come out
+   * the same. Otherwise null.
+   */
   get earlierRandom(): Uint8Array | null {
     if (this.#earlierRandom.length === 0) return null;
     const { consumedThrough } = this.#executor;
     return this.#earlierRandom.find(({ before }) => consumedThrough < (before || 1))?.runId ?? null;
   }
 
-  /** Id of the run that made an event, if this run is a fork that took it over and keeps its ids; otherwise null. */
+  /**
+   * Returns the id of the earlier run that made an event of this fork, or null. Generated workflow ids derive from the run id, so the fork
+   * needs it to name the runs that such an event started. Forks of command level 2 always get null.
+   */
   copiedFrom({ runId }: RunRef): Uint8Array | null {
     return this.#keepsIds && Buffer.compare(runId, this.#executor.runId) !== 0 ? runId : null;
   }
 
-  /** How the run ends; null while it is running. */
+  /** The ending for the leader to propose; null until the function, its handlers and its clean-up are done. */
   get ending(): FunctionEnding | null {
     return this.#state.type === "ended" ? this.#state.ending : null;
   }
@@ -162,7 +178,7 @@ export class FunctionExecution {
       this.attributes.started(start);
   }
 
-  /** @throws {MalformedBytesError} when the input cannot be decoded on this node. */
+  /** Calls the workflow function, at most once. @throws {MalformedBytesError} when the input cannot be decoded on this node. */
   call(): void {
     if (this.#state.type !== "notCalled" || this.#state.start === null) return;
     const executor = this.#executor;
@@ -176,27 +192,28 @@ export class FunctionExecution {
       this.setMetadata({ own: start.metadata && shown, shown, startsNoHandler });
     }
     const context = new RunContext(executor, executor.operations.root);
-    // An async function does not throw synchronously, and its promise is native.
+    // Workflow functions are async functions, so this call cannot throw and needs neither `try` nor `Promise.resolve`.
     this.fn(context, input).then(this.#returned.bind(this), this.#threw.bind(this));
   }
 
-  /** Sets the metadata for the function and its steps. */
   setMetadata(metadata: RunMetadata): void {
     this.metadata = metadata;
     this.#executor.owner.metadataSet?.(this.#executor, metadata);
   }
 
-  /** Called by the interpreter of a graph when it starts. */
+  /** Marks the run as a graph, and returns the engine's services for the graph workflow. */
   graphStarted(): GraphSupport {
     return (this.graph = new GraphSupport(this.#executor));
   }
 
-  /** Returns `throws`, and creates them on first use. */
   useThrows(): OpenThrows {
     return (this.throws ??= new OpenThrows(this.#executor));
   }
 
-  /** Handles a Cancel event. It ends a run whose function has not been called. */
+  /**
+   * Handles a Cancel event by cancelling the root scope. If the function has not been called, the run ends at once. After `continueAsNew`,
+   * the Cancel is passed on to the next run, and here cancels only the handlers in progress.
+   */
   cancelled(error: CancelledError, place: EventPosition): void {
     const { continuation, operations } = this.#executor;
     if (continuation.deferredCancel(place)) {
@@ -218,23 +235,27 @@ export class FunctionExecution {
     );
   }
 
-  /** True if no further exclusive handler may start. */
+  /**
+   * True if no further exclusive handler (those run one at a time) may start, because the run is ending or leaves its messages to the next
+   * run. `isOfEndedScope`: the scope that registered the handler has ended.
+   */
   defersExclusive(isOfEndedScope = false): boolean {
     const { failedHandler, handlers, lateCancel } = this.#causes;
     if (failedHandler !== null || handlers === "abandoned") return true;
     const { continuation: next } = this.#executor;
-    // A new call would escape the cancellation.
+    // A Cancel after `continueAsNew` reaches only the handlers in progress, so one that started now would escape it.
     if (lateCancel !== null) return next.defers;
-    // The next run may not have that handler. But an entity whose history is large has no room to handle its backlog first.
+    // The handler of an ended scope still gets its waiting messages, because the next run may never register it. The exception is a
+    // function that continues with a large history, which has no room for handling them.
     return next.defers && (!isOfEndedScope || (next.isSuggested && !next.isAutomatic));
   }
 
-  /** Called when signals that were held back may go to their waits. */
+  /** Called when the leader's validation of an update has been consumed. Signals that were buffered meanwhile may then go to their waits. */
   verdictConsumed(): void {
     void takeBuffered(this.#executor);
   }
 
-  /** Called when a handler starts. */
+  /** A handler that starts after the function has ended makes the run wait again: it interrupts the clean-up, or withdraws the ending. */
   handlerStarted(): void {
     const { end, failedHandler, handlers } = this.#causes;
     if (end === null || failedHandler !== null) return;
@@ -255,7 +276,6 @@ export class FunctionExecution {
     this.#advance();
   }
 
-  /** Called when a handler ends. */
   handlerEnded(): void {
     this.#advance();
   }
@@ -275,7 +295,7 @@ export class FunctionExecution {
     this.#advance();
   }
 
-  /** Drops the start, the ending and the throws, so that none takes effect. */
+  /** Drops the start, the ending and the throws when the executor halts, so that the leader cannot act on them. */
   forget(): void {
     this.throws = null;
     this.#state = { type: "ended", causes: this.#state.causes, ending: null };
@@ -304,7 +324,10 @@ export class FunctionExecution {
     this.#advance();
   }
 
-  /** Passes a late cancellation to the handlers in progress. It spares the function's `finally`, and so their calls on the outer context. */
+  /**
+   * Passes a Cancel that came after `continueAsNew` to the handlers in progress. Until the function has ended, only their own scopes are
+   * cancelled, because cancelling the root scope would also cut off the function's `finally` blocks.
+   */
   #cancelHandlers(): void {
     const { lateCancel, end } = this.#causes;
     const { operations, signals } = this.#executor;
@@ -317,14 +340,14 @@ export class FunctionExecution {
     return this.#state.causes ?? NO_CAUSES;
   }
 
-  /** Adds to the causes, and stays in the same state. */
+  /** Notes facts that decide how the run ends (`EndCauses`), without a transition. `#advance` acts on them. */
   #record(causes: Partial<EndCauses>): void {
     const state = this.#state;
     if (state.type === "notCalled" || state.causes === null) return;
     this.#state = { ...state, causes: { ...state.causes, ...causes } };
   }
 
-  /** Moves on to the clean-up or the end, if the causes allow it. */
+  /** Moves on to the clean-up or the end, if the function and its handlers are done or a handler has failed. */
   #advance(): void {
     const state = this.#state;
     if (state.type !== "running" && state.type !== "waitingForHandlers") return;
@@ -338,7 +361,7 @@ export class FunctionExecution {
     }
   }
 
-  /** False for most runs, which therefore end in the turn in which their function does. */
+  /** True if the run may have a clean-up to wait for. Most runs have none, and end in the same turn as their function. */
   #mayOwe(): boolean {
     const { operations, continuation } = this.#executor;
     const { cleanUp, root } = operations;
@@ -393,7 +416,7 @@ export class FunctionExecution {
   }
 }
 
-/** True when the start event itself calls the function. */
+/** True if the function is called in the turn of the RunStart: the run has no start delay, is not debounced, and waits in no queue. */
 export function startsImmediately({ startDelayMs = 0, debounceMs = 0, place }: RunStart): boolean {
   return startDelayMs === 0 && debounceMs === 0 && place === undefined;
 }

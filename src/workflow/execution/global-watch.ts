@@ -1,8 +1,10 @@
 /**
- * Wraps the clocks, random numbers, timers and `fetch` of the process. A wrapper passes arguments and results on unchanged.
+ * Wraps the clocks, random numbers, timers and `fetch` of the process, so that CallGuard can report their use in workflow functions. A
+ * wrapper passes arguments and results on unchanged.
  *
- * Globals are wrapped for one turn, around whatever is there, so fake timers and agents find the originals. The functions of
- * `node:crypto` stay wrapped: names that were imported from it change only with `syncBuiltinESMExports`.
+ * Globals are wrapped only for the length of a turn, so that fake timers and monitoring tools, which replace them too, find the originals.
+ * The functions of `node:crypto` stay wrapped, because named imports of them change only with `syncBuiltinESMExports`, which affects all
+ * built-in modules.
  *
  * Invariant: no class is replaced and no prototype is changed, unless the caller asks for `new Date()` to be watched.
  */
@@ -16,10 +18,13 @@ import { NON_DETERMINISTIC_CALLS } from "../../util/non-deterministic-calls.ts";
 type Fn = (...args: unknown[]) => unknown;
 type Holder = Record<string, unknown>;
 
-/** Receives the path of a called function. The caller's frames are those above `wrapper`. */
+/** Receives the name of a called function, such as `Math.random`. A stack trace that is cut at `wrapper` starts with the caller. */
 export type CallWatcher = (path: string, wrapper: (...args: never[]) => unknown) => void;
 
-/** Stored on `node:crypto`, which copies of the package and Jest's test files share, so that it is wrapped once. */
+/**
+ * The state of the whole process. It is stored on `node:crypto`, which all copies of this package and all of Jest's test files share, so
+ * that the module is wrapped only once.
+ */
 interface Watch {
   watcher: CallWatcher | null;
   hasCrypto: boolean;
@@ -30,7 +35,7 @@ const FUNCTIONS = [...NON_DETERMINISTIC_CALLS.keys()]
   .filter((path) => path !== "Date")
   .map((path) => path.split("."));
 const wrappers = new WeakMap<object, Fn>();
-/** Functions by their wrapper. Code that a turn wakes may save a wrapper, and put it back later. */
+/** The original of each wrapper. Other code may save a wrapper during a turn and put it back later, and it must not be wrapped again then. */
 const originals = new WeakMap<object, Fn>();
 const loadedTimers = { ...timers };
 
@@ -47,7 +52,10 @@ export function watchGlobals(watcher: CallWatcher, withDate: boolean): () => voi
   };
 }
 
-/** Wraps the functions of `node:crypto` for good, unless a built-in module is mocked: the mock would stay in the names that were imported from it. */
+/**
+ * Wraps the functions of `node:crypto` permanently. Does nothing while any built-in module is mocked, because `syncBuiltinESMExports` would
+ * copy the mock into named imports, where it would outlast its test.
+ */
 export function watchCrypto(): void {
   const watch = watchOfProcess();
   if (watch.hasCrypto || hasMockedModule()) return;
@@ -62,7 +70,7 @@ function wrapCrypto(watch: Watch): (() => void)[] {
 }
 
 function hasMockedModule(): boolean {
-  // The fake timers of `node:test` have no mark.
+  // Unlike the mocks below, the fake timers of `node:test` have no property that gives them away. Compare with the timers at load time.
   if (Object.entries(loadedTimers).some(([name, fn]) => Reflect.get(timers, name) !== fn))
     return true;
   const { moduleLoadList = [] } = process as { moduleLoadList?: string[] };
@@ -100,7 +108,7 @@ function wrap(watch: Watch, root: object, path: readonly string[]): () => void {
   };
 }
 
-/** A proxy keeps the properties of the function, such as those of mocks and of `util.promisify`. */
+/** The wrapper is a proxy, so that properties of the original stay visible, such as those that mocks and `util.promisify` rely on. */
 function wrapperOf(watch: Watch, original: Fn, path: string): Fn {
   const apply = (target: Fn, self: unknown, args: unknown[]): unknown => {
     watch.watcher?.(path, apply);
@@ -117,13 +125,15 @@ function wrapperOf(watch: Watch, original: Fn, path: string): Fn {
 }
 
 /**
- * Libraries compare `value.constructor` with the global `Date`, or with the one that they saw when they were loaded. So that both hold,
- * reading the constructor of a date unwraps `Date` for the rest of the turn. Returns a function that does the same.
+ * Keeps `value.constructor === Date` true while `Date` is wrapped. Libraries compare with the global `Date`, or with the one that they saw
+ * when they were loaded. So that both work, reading the constructor of a date unwraps `Date` for the rest of the turn. Returns a function
+ * that unwraps it too.
  */
 function keepDateIdentity(unwrap: () => void): () => void {
   const { prototype = {} } = Date as { prototype?: object };
   const own = Object.getOwnPropertyDescriptor(prototype, "constructor");
-  // The dates of fake timers could not be stored if their prototype had members.
+  // Leave a prototype alone that is not the plain built-in one. With added members, the dates of fake timers could not be stored as
+  // payloads.
   if (own?.value === undefined || inspect.custom in prototype || builtInName(prototype) === null)
     return unwrap;
   const undo = (): unknown => {
@@ -136,7 +146,8 @@ function keepDateIdentity(unwrap: () => void): () => void {
     Reflect.defineProperty(this, "constructor", { ...own, value });
   }
   Reflect.defineProperty(prototype, "constructor", { get: undo, set });
-  // Node.js 20 inspects a date with that getter as `{}`. It reads the constructor first if this is a function.
+  // With that getter, Node.js 20 would print a date as `{}`. A custom inspector makes it read `constructor` first, which removes the
+  // getter.
   Reflect.set(prototype, inspect.custom, function (this: Date) {
     return this;
   });

@@ -1,6 +1,6 @@
 /**
- * An AbortController whose listeners cannot end the process. Node rethrows a listener's error in a separate tick, where it cannot be
- * caught, so each listener is wrapped here.
+ * An AbortController for signals that user code listens to. Node.js rethrows a listener's error in a separate tick, where it cannot be
+ * caught and ends the process. So each listener is wrapped, and its error goes to a callback instead.
  *
  * Caveat: listeners on a signal derived from this one (`AbortSignal.any`) are not guarded.
  */
@@ -19,7 +19,7 @@ export function guardedController(failed: ListenerFailed): AbortController {
   const controller = new AbortController();
   const { signal } = controller;
   allowManyListeners(signal);
-  // One wrapper for each listener: adding it twice adds it once, and it can be removed.
+  // Reuse each listener's wrapper, because the signal compares listeners by identity to remove them and to ignore duplicates.
   const wrappers = new WeakMap<object, (event: Event) => void>();
   const wrapped = (listener: Listener): Listener => {
     if (!isListener(listener)) return listener;
@@ -29,7 +29,7 @@ export function guardedController(failed: ListenerFailed): AbortController {
     wrappers.set(listener, wrapper);
     return wrapper;
   };
-  // The `onabort` setter also goes through `addEventListener`.
+  // `onabort` needs no wrapper of its own, because its setter calls `addEventListener`.
   for (const name of ["addEventListener", "removeEventListener"] as const) {
     const native: Add = signal[name];
     Object.defineProperty(signal, name, {

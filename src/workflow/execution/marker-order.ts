@@ -1,8 +1,10 @@
 /**
- * MarkerOrder notices when the form of a marker may have changed the order of calls of one name, and so their keys and stored results.
- * `await ctx.patched()` lets parallel code get ahead; `ctx.isPatched()` and code without the marker do not.
+ * MarkerOrder warns when adding a marker, or changing its form, may have given two calls each other's results. A marker has two *forms*:
+ * `await ctx.patched()` lets parallel code get ahead, while `ctx.isPatched()`, like code without the marker, does not. Keys number the
+ * calls of one name in order. So if the code after the marker and parallel code both call `step("a")`, the form decides which gets
+ * `step:a#0`. A marker's record says which form wrote it.
  *
- * It only warns: the history does not say which call had which key.
+ * It only warns, because the history does not say which call had which key.
  */
 import type { RunExecutor } from "./executor.ts";
 import type { Scope } from "./scope.ts";
@@ -10,11 +12,14 @@ import type { Scope } from "./scope.ts";
 /** Watches the calls that follow a marker, until the next event. */
 export class MarkerOrder {
   readonly #executor: RunExecutor;
-  /** The calls that would be on the other side of the marker's own in the other form. */
+  /** Names, with their scopes, of the calls that the other form might order differently. A later call of such a name causes the warning. */
   readonly #names = new Set<string>();
-  /** `waiting`: parallel code gets ahead. `resumed`: after that. `asked`, `passed`: before and after the first call behind `isPatched`. */
+  /**
+   * With `ctx.patched`: `waiting` while parallel code gets ahead, then `resumed`. With `ctx.isPatched`: `asked` until the first call after
+   * it, then `passed`.
+   */
   #state: "waiting" | "resumed" | "asked" | "passed" = "resumed";
-  /** Key of a marker whose form is not that of the history; null if there is none. */
+  /** Key of a marker that the history was written without, or with the other form. While it is null, there is nothing to warn of. */
   #marker: string | null = null;
   #seq = -1;
   #hasReported = false;
@@ -35,7 +40,7 @@ export class MarkerOrder {
     this.#marker ??= changed;
   }
 
-  /** Called when a call takes the next number of the counter `base`. */
+  /** Called when a call named `base`, such as `step:a`, gets its number. Warns, once, if it may have swapped numbers with an earlier call. */
   counted(scope: Scope, base: string): void {
     const state = this.#state;
     if (state !== "waiting" && this.#seq !== this.#executor.consumedThrough) return;

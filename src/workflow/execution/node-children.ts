@@ -1,43 +1,50 @@
 /**
- * NodeChildren lets one execution of a `flow` node take over the children of its earlier executions, so that a retry does not repeat their
- * effects.
+ * NodeChildren lets a retried graph node take over the child runs of its earlier executions, so that the retry does not repeat their
+ * effects. "Node" here means a `flow` node of a graph, whose code makes context calls.
  *
- * Invariant: it does not guess. If a child may have been undone, or a new call may or may not stand for it, the node fails again until an
- * operator chooses. The node's own code cannot catch that.
+ * A call that would start a child *claims* an earlier child instead: by workflow id if the child is *named* (its call chose the id), and
+ * otherwise by input. A child *stands* if it has completed or is still running. It is *in doubt* if the node may have undone it, as by a
+ * refund in a `catch`.
+ *
+ * Invariant: it does not guess. If a completed child is in doubt, or it is unclear whether a call means an earlier child, the retry is
+ * *refused*: the node fails again until an operator makes a `ChildrenChoice`. The node's own code cannot catch the refusal.
  */
 import { InvalidArgumentError } from "../../errors/index.ts";
 import type { Logger } from "../../util/logger.ts";
 import { sourcesOf } from "./error-sources.ts";
 import type { Operation } from "./operation.ts";
 
-/** What a retry does with the children that are in doubt. Without a refusal before it, `restart` applies to all completed children. */
+/**
+ * An operator's choice for a retry: `resume` uses the results of earlier children, and `restart` starts them again. After a refusal,
+ * `restart` applies only to the children in doubt or without a clear match; otherwise it applies to all completed children.
+ */
 export type ChildrenChoice = "resume" | "restart";
 
 /** A child that an execution of a node has started. It may end after that execution. */
 export interface NodeChild {
   readonly workflowId: string;
   readonly runNumber: number;
-  /** Hash of its input, which identifies it unless it is named. */
+  /** Hash of the child's input, by which a retry recognizes a child that is not named. */
   readonly inputHash?: string | undefined;
-  /** True if the call gave it its workflow id. */
+  /** True if the node's code chose the workflow id, so that a retry can find the child by it. */
   readonly isNamed?: boolean;
-  /** Its operation key, without the node's own scope. */
+  /** The child's operation key without the node's own scope, which differs between executions. */
   at: string;
-  /** Its encoded last command, once it has completed. */
+  /** The encoded command with which the child completed. A retry takes the result from it. */
   end?: Uint8Array;
-  /** True if its node did something that may have undone it. */
+  /** True if the node may have undone the child (`#noteDoubts`), so that a retry cannot rely on its result. */
   isInDoubt?: boolean;
-  /** True from when a refusal names it until the operator chooses. */
+  /** True from a refusal that names this child until the operator chooses. It shows that the choice answers a refusal. */
   isAskedAbout?: boolean;
 }
 
 interface NodeChildrenOptions {
-  /** The children of all executions. This one adds its own. */
+  /** The children of all executions of the node. The set is shared, and this execution adds its own children to it. */
   readonly all: Set<NodeChild>;
   /** The first segment of the keys of the node's operations. */
   readonly head: string;
   readonly choice: ChildrenChoice | undefined;
-  /** The operations that wait for running children. */
+  /** For each running child, the operation that waits for its end. It shows whether the child has been cancelled. */
   readonly waits: WeakMap<NodeChild, Operation>;
   /** Returns the seq of the event that the function consumed last. */
   readonly seq: () => number;
@@ -48,17 +55,19 @@ const LOGGED_MAX = 20;
 const STARTS_OVER =
   "a retried node starts failed children over, which repeats their completed steps; let those children park their steps instead";
 
-/** The children of one execution of a node. */
+/** Matches the calls of one execution of a node with the children of its earlier executions. */
 export class NodeChildren {
   readonly #options: NodeChildrenOptions;
   /** The earlier children that no call has claimed, by workflow and then workflow id or input. */
   readonly #unclaimed = new Map<string, Set<NodeChild>>();
-  /** Those that stand and are not named, by workflow. */
+  /** The unclaimed children that stand and are not named, by workflow. A call with a new input may mean one of them. */
   readonly #unnamed = new Map<string, Set<NodeChild>>();
-  /** Those that stand and are named, by workflow, and also by workflow and input. */
+  /**
+   * The unclaimed children that stand and are named, by workflow and also by workflow and input. A call with a new id may mean one of them.
+   */
   readonly #named = new Map<string, Set<NodeChild>>();
   readonly #byWorkflowId = new Map<string, NodeChild>();
-  /** The turn in which this execution called each of its steps, children and other runs, by `at`. */
+  /** The seq of the turn in which this execution made each call, by key as in `NodeChild.at`. `#noteDoubts` needs their order. */
   readonly #calledIn = new Map<string, number>();
   readonly #claimedIn = new Map<NodeChild, number>();
   readonly #refusal = new AbortController();
@@ -82,7 +91,7 @@ export class NodeChildren {
     }
   }
 
-  /** Runs the node's scope, which the signal cancels at a refusal. @throws {InvalidArgumentError} for a refusal. */
+  /** Runs the node's code. A refusal cancels it through `abortSignal`. @throws {InvalidArgumentError} if the retry is refused. */
   async run<T>(scope: (abortSignal: AbortSignal) => Promise<T>): Promise<T> {
     const { all, choice, logger } = this.#options;
     const doubted = [...all].find(({ isInDoubt, end }) => isInDoubt && end);
@@ -105,19 +114,22 @@ export class NodeChildren {
     }
   }
 
-  /** Called when the node creates a step, a child or a call to another run. */
+  /** Notes a step, a child or a call to another run that the node creates, because any of them may undo an earlier child. */
   called(key: string): void {
     this.#calledIn.set(this.#at(key), this.#options.seq());
   }
 
-  /** Records a child that this execution has started, also after it has failed, or has taken over. */
+  /**
+   * Records a child that this execution has started or claimed, for the next retry. A start may be committed after the execution has
+   * failed.
+   */
   add(child: NodeChild, key: string): void {
     child.at = this.#at(key);
     this.#options.all.add(child);
     this.#claimedIn.set(child, this.#calledIn.get(child.at) ?? this.#options.seq());
   }
 
-  /** Forgets the children of a saga that has been undone. */
+  /** Forgets the children of a saga that has been undone, so that a retry starts them again. */
   undone(path: string): void {
     const { all } = this.#options;
     for (const child of all) if (child.at.startsWith(this.#at(path))) all.delete(child);
@@ -129,7 +141,10 @@ export class NodeChildren {
     return child.end !== undefined || (wait?.isSettled === false && !wait.scope.cancelledBy);
   }
 
-  /** True if a call of this workflow that no workflow id matches may stand for an earlier child. */
+  /**
+   * True if a call that has found no child by workflow id may still mean an earlier child of the workflow `base`, so inputs must be
+   * compared.
+   */
   mayMatch(base: string, isNamed: boolean): boolean {
     const named = isNamed ? this.#first(this.#named, base) : undefined;
     return (named ?? this.#first(this.#unnamed, base)) !== undefined;
@@ -144,7 +159,7 @@ export class NodeChildren {
     return first?.workflowId ?? null;
   }
 
-  /** Claims the earlier child with this workflow id, or the next one with its input. It may have failed. */
+  /** Claims the earlier child with this workflow id or, if that one is taken, the next with the same input. The child may have failed. */
   claim(base: string, workflowId: string): NodeChild | undefined {
     const named = this.#byWorkflowId.get(`${base} ${workflowId}`);
     const same = named && this.#unclaimed.get(identityOf(named));
@@ -158,15 +173,15 @@ export class NodeChildren {
   }
 
   /**
-   * Claims the child for a call that no workflow id matches. `match` is the result of `withInput`. A call with a new input or a new id gets
-   * the child that the operator has chosen.
-   * @throws {InvalidArgumentError} without a choice.
+   * Claims a child for a call that has found none by workflow id. `match` is the result of `withInput`. If the call differs from an earlier
+   * child in its input or its id, the operator's choice decides whether it gets that child.
+   * @throws {InvalidArgumentError} if that choice is needed and missing.
    */
   claimMatch(base: string, match: string | null, isNamed: boolean): NodeChild | undefined {
     const same = match === null || isNamed ? undefined : this.claim(base, match);
     if (same !== undefined) return same;
     const found = match === null ? undefined : this.#byWorkflowId.get(`${base} ${match}`);
-    // A call with its own id may have claimed it since the match.
+    // The leader found `match` in an earlier turn. Since then, another call may have claimed that child by its workflow id.
     const isUnclaimed = found !== undefined && this.#named.get(base)?.has(found) === true;
     const child = isUnclaimed ? found : this.#first(this.#unnamed, base);
     const { choice, seq } = this.#options;
@@ -187,8 +202,14 @@ export class NodeChildren {
   }
 
   /**
-   * Marks the children that may not count any more. No history says whether a call was a refund, so a child is certain only if a call failed
-   * the node, and none but that one, and other children of its workflow, followed it. Calls in another item of a map do not count.
+   * Marks the children that this failed execution may have undone. The history does not say whether a call was a refund, so a child is
+   * trusted only if:
+   *
+   * - the node's error came from a call, and not from its own code, which may have rejected the child's result;
+   * - that call was not made before the child's; and
+   * - no other call came after the child's, apart from children of the same workflow up to the failed call.
+   *
+   * Calls in other items of a map do not count.
    */
   #noteDoubts(error: unknown): void {
     const calls = [...this.#calledIn];
@@ -196,7 +217,7 @@ export class NodeChildren {
     const sources = new Set(sourcesOf(error).map((key) => this.#at(key)));
     const failed = calls.filter(([at]) => refusedIn === undefined && sources.has(at));
     const failedIn = refusedIn ?? failed[0]?.[1];
-    // A refused retry only adds the doubts about its clean-up.
+    // If the retry was refused, only the calls from the refusal on count: they are its error handling, which may undo children.
     const others = calls.filter(([at, turn]) => !sources.has(at) && turn >= (refusedIn ?? 0));
     const [lastOthers, firstFailed] = [turnsByLevel(others), turnsByLevel(failed.toReversed())];
     for (const child of this.#options.all) {
@@ -233,7 +254,7 @@ function levelsOf(at: string): [path: string, name: string][] {
   ]);
 }
 
-/** The turn of the last call, by the path of a scope and the name of what follows it. */
+/** The turn of the last call, by the path of a scope and then by the name of the call or inner scope in it. */
 type TurnsByLevel = Map<string, Map<string, number>>;
 
 function turnsByLevel(calls: readonly (readonly [at: string, turn: number])[]): TurnsByLevel {
@@ -245,7 +266,10 @@ function turnsByLevel(calls: readonly (readonly [at: string, turn: number])[]): 
   return turns;
 }
 
-/** Returns the calls that are not in another item of a map around the child. `isSame`: a child of its workflow in its scope. */
+/**
+ * Returns the calls that may concern a child: all but those in other items of a map around it. `isSame` marks the start of a child of the
+ * same workflow in the same scope.
+ */
 function callsBeside({ at }: NodeChild, turns: TurnsByLevel): { turn: number; isSame: boolean }[] {
   return levelsOf(at).flatMap(([path, own], depth, { length }) =>
     [...(turns.get(path) ?? [])]
@@ -262,7 +286,7 @@ const REFUSED_FIELD = "the retry's option children";
 
 /** True if a node with these children and this error has failed because it needs an operator's choice. */
 export function isRefusal(children: ReadonlySet<NodeChild>, error: string | null): boolean {
-  // A child stays marked if a retry without a choice fails in another way.
+  // `isAskedAbout` alone is not enough, because it stays set if a later retry without a choice fails for another reason.
   return error?.includes(REFUSED_FIELD) === true && [...children].some((one) => one.isAskedAbout);
 }
 

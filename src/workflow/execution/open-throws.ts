@@ -1,7 +1,15 @@
 /**
- * OpenThrows blocks a run whose replay throws where the run has already been, so that a bad deployment can be rolled back. A throw is open
- * while the engine acts on it: it fails the run or an update, or undoes a saga. The engine cannot see one that the workflow's own `catch`
- * or `finally` holds. The throw of a graph node that `onFailure` or a dead letter takes is judged until this node dispatches the run.
+ * OpenThrows blocks a run whose replay throws at a point that the run has already passed. Otherwise a deployment with a bug would fail the
+ * run or undo its sagas, and rolling the deployment back would not help.
+ *
+ * A throw is *open* while the engine acts on it: it fails the run or an update, or undoes a saga. Before the leader dispatches anything for
+ * it, the run is blocked if the state shows that earlier code got further:
+ *
+ * - the state has an operation that the function has not created, or
+ * - the run was suspended at this event, although the throw leaves work to do.
+ *
+ * The engine cannot see an error while it is in the workflow's own `catch` or `finally`. The throw of a graph node is *handled* if it goes
+ * to `onFailure` or becomes a dead letter. Handled throws are checked too, until the run is live on this node.
  *
  * Invariant: the code that wrote the history is never blocked. It has created every operation that the state knows, and it was suspended
  * only when it had no end to propose and no step to start.
@@ -18,7 +26,7 @@ import { WORK_KINDS } from "./work-kinds.ts";
 /** An error that the engine acts on. */
 export interface Thrown {
   readonly error: unknown;
-  /** Key of an update's answer, once the history has shown that its handler succeeded. */
+  /** Set to the key of an update's answer if its handler threw here, but succeeded according to the history. That blocks the run. */
   answered?: string;
 }
 
@@ -27,31 +35,38 @@ interface Handled extends Thrown {
   readonly seq: number;
 }
 
-/** The open throws of one run on this node. */
+/** Collects the throws of one executor, and compares them with the run's state between turns. */
 export class OpenThrows {
   readonly #executor: RunExecutor;
-  /** Oldest first. */
+  /** The open throws, oldest first. */
   readonly all: Set<Thrown> = new Set();
-  /** The latest of each graph node, by the prefix of the keys that it has kept from being created. */
+  /** The latest handled throw of each graph node, by the prefix of that node's keys, so that a missing operation can be traced to it. */
   readonly handled: Map<string, Handled> = new Map();
 
   constructor(executor: RunExecutor) {
     this.#executor = executor;
   }
 
-  /** The oldest one; undefined if none is open. */
   get first(): Thrown | undefined {
     const [first] = this.all;
     return first;
   }
 
-  /** True if a throw cannot be judged yet: later events may create the operations of the state. */
+  /**
+   * True if a throw cannot be checked yet, because unconsumed events may still make the function create the operations that the state has.
+   * The leader dispatches nothing meanwhile.
+   */
   get isUndecided(): boolean {
     const { consumedThrough, run } = this.#executor;
+    // The function of a paused run or a queued fork consumes no event after `heldAt`.
     return this.all.size + this.handled.size > 0 && consumedThrough < (heldAt(run) ?? run.lastSeq);
   }
 
-  /** True if a throw is open and no retry of a compensation shows that in the state. The leader then records no suspension. */
+  /**
+   * True if the leader must not record the run as suspended, because a replay would take an open throw at a suspension for a divergence.
+   * The exception is the wait between two attempts of a compensation, whose failed attempt proves that the throw is not new. Applies from
+   * replay rules 3 on.
+   */
   get isUnrecorded(): boolean {
     const { call, operations, pause } = this.#executor;
     if (this.all.size === 0 || pause.stopsSteps || !call.rules.suspendsWithoutThrows) return false;
@@ -60,7 +75,9 @@ export class OpenThrows {
     );
   }
 
-  /** Opens the handled throw that has kept this operation from being created. Returns false if there is none. */
+  /**
+   * Opens the handled throw of the graph node that should have created `key`, as the cause of a divergence. Returns false if there is none.
+   */
   reopenFor(key: string): boolean {
     const found = [...this.handled].find(([prefix]) => key.startsWith(prefix));
     if (found !== undefined) this.all.add(found[1]);
@@ -82,17 +99,21 @@ export class OpenThrows {
     return key !== null;
   }
 
-  /** Returns the key of an operation that shows that the run got further, "" if its suspension does, or null. Called between turns. */
+  /**
+   * Looks for evidence that the run got past the throw. Returns the key of an operation that shows it, "" if the run's suspension shows it,
+   * or null if nothing does. Called between turns.
+   */
   #contradiction(): string | null {
     const { run, operations, call, patches, progress, owner } = this.#executor;
     for (const { answered } of this.all) if (answered !== undefined) return answered;
     const hasHandled = this.handled.size > 0 && progress.state !== "live";
     if (this.all.size === 0 && !hasHandled) return null;
     if (patches?.isGuessing || patches?.isOpen || this.#isQueued()) return null;
-    // A live leader has already passed this check, unless a marker was still open.
+    // A live run has caught up with its state, so a throw is new. The exception is a run that went live while it waited for a marker's
+    // answer: the code after the marker has not been compared with the state yet.
     const isLive = progress.state === "live";
     if (isLive && !owner.hasToCleanUp?.(this.#executor) && !patches?.hasUnrecorded) return null;
-    // The run waits outside of the nodes that have thrown, so the change is another one.
+    // Set if the missing operation belongs to no graph node that has thrown. The code then differs in some other way than by these throws.
     let isElsewhere = false;
     for (const operation of !isLive && this.isUndecided ? [] : run.pendingOperations()) {
       const { key } = operation;
@@ -101,7 +122,7 @@ export class OpenThrows {
       if (this.all.size > 0 || this.reopenFor(key)) return key;
       isElsewhere = true;
     }
-    // A paused run is suspended whatever it has to do.
+    // The suspension of a paused run is no evidence, because such a run is suspended even if it has work to do.
     const { consumedThrough, pause } = this.#executor;
     if (consumedThrough !== run.suspendedThrough || pause.stopsSteps || isElsewhere) return null;
     if (this.all.size > 0) return this.isUnrecorded || this.#hasWork() ? "" : null;
@@ -110,7 +131,7 @@ export class OpenThrows {
     return handled === undefined ? null : "";
   }
 
-  /** True if the turn of a handled throw has ended the function, or called a step that has not been tried. */
+  /** True if a handled throw has ended the function or led to a call that has not been tried. No leader would have suspended the run then. */
   #hasLedToWork({ seq }: Handled): boolean {
     const { call, consumedThrough, operations } = this.#executor;
     if (call.ending !== null) return seq === consumedThrough;
@@ -120,7 +141,7 @@ export class OpenThrows {
     );
   }
 
-  /** True for a fork before its admission. It counts as suspended, although no leader has executed it. */
+  /** True for a fork before its admission. It is marked as suspended although no leader has executed it, so its state is no evidence. */
   #isQueued(): boolean {
     const { run, pause, events } = this.#executor;
     if (pause.defersEvents) return run.pauseSeq === null;

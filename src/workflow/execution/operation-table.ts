@@ -9,7 +9,7 @@ import { trackListeners } from "./promise-listeners.ts";
 import { Scope } from "./scope.ts";
 import type { TakenMessages } from "./unhandled.ts";
 
-/** Not frozen: V8 iterates over frozen arrays on a slow path. */
+/** The shared empty list. It is not frozen, because V8 iterates over frozen arrays on a slow path. */
 const NONE: readonly Operation[] = [];
 
 /**
@@ -20,43 +20,52 @@ export class OperationTable {
   /** The scope of the run itself. */
   readonly root: Scope = new Scope();
   readonly #pending = new SmallMap<Operation>();
-  /** Null instead of empty: most turns create one operation and release none. */
+  /** These three lists collect a turn's changes for the dispatcher. They are null when empty, which saves allocations in most turns. */
   #created: Operation[] | null = null;
   #released: Operation[] | null = null;
   #stopped: Operation[] | null = null;
-  /** Null until the run has a saga, a shielded scope, or something pending at its end. */
+  /** What the run waits for before it ends; null until it has a saga, a shielded scope, or something pending at its end. */
   cleanUp: RunCleanUp | null = null;
-  /** Number of pending operations that the function can await, which excludes internal ones. */
+  /**
+   * Number of pending operations that the function can await, so without the engine's own. At 0, it may be awaiting something not durable.
+   */
   awaitable = 0;
   #follows = 0;
   #lastKey: string | null = null;
-  /** Key of the last step or call to another run; "" if that was made by a child that has failed since. */
+  /**
+   * Key of the last step or call to another run. If a child run fails by anything else, it tells its parent that it made further calls,
+   * which may have undone something. "" stands for such calls by a child of this run.
+   */
   lastEffectKey: string | null = null;
-  /** Keys of the promises that were refused. */
+  /** Keys of the durable promises that were rejected at once, because their scope was cancelled. See `promised`. */
   #refused: Set<string> | null = null;
-  /** Number of `#created` that `trackSteps` has seen. */
+  /** How many entries of `#created` `trackSteps` has visited, so that a turn with many waits visits each only once. */
   #trackedCount = 0;
   /** Keys of children to cancel because the scope that started them was cancelled. Some may have ended, or never have started. */
   cancelledChildren: Set<string> | null = null;
 
-  /** Durable promises that were cancelled, until the leader has looked at them. */
+  /**
+   * Durable promises whose scope was cancelled. Unless the whole run was, the leader expires them, because no code would get their values.
+   */
   cancelledPromises: Operation[] | null = null;
-  /** Schemas of the durable promises that no caller has settled, by key. Set on first use. */
+  /** Schemas of the durable promises that no caller has settled, by key. A value is validated against its schema before it is proposed. */
   declare promiseSchemas?: Map<string, StandardSchemaV1>;
-  /** Set when the function gets its first message. */
+  /** Tracks whether the work for each message has started, for the verdict on unhandled messages. Set with the first message. */
   declare messages?: TakenMessages;
 
-  /** True if no operation is pending. */
   get isEmpty(): boolean {
     return this.#pending.size === 0;
   }
 
-  /** The key created last. */
+  /** Key of the newest operation. The record of a marker uses it to name an operation of the new branch. */
   get lastKey(): string | null {
     return this.#lastKey;
   }
 
-  /** `CallFacts.follows` of the operations that the function creates next. */
+  /**
+   * Seq of the step outcome, call or message that the running branch of the function passed last. New operations record it, so that a fork
+   * can tell parallel branches apart (`CallFacts.follows`).
+   */
   get follows(): number {
     return this.#follows;
   }
@@ -66,7 +75,10 @@ export class OperationTable {
     this.#follows = seq;
   }
 
-  /** Adds an operation. In a cancelled scope or a failed saga it keeps its key and is rejected at once. */
+  /**
+   * Adds an operation. In a cancelled scope or a failed saga it is rejected at once, but still uses up its key. The exception is the wait
+   * for a child with `onCancel: "wait"`, which lasts until the child has ended.
+   */
   add(operation: Operation): void {
     const { key, scope } = operation;
     if (this.#pending.get(key) !== undefined) throw new InvariantError(`${key} is already pending`);
@@ -100,12 +112,14 @@ export class OperationTable {
     return this.#pending.has(key) || this.root.hasMade(key) || this.#refused?.has(key) === true;
   }
 
-  /** Notes a promise. One that a cancelled scope has refused has an id too, so its settlement may occur in the history. */
+  /**
+   * Notes a new durable promise. Even one that was rejected at once has an id, with which a caller can settle it. `isCreated` must know its
+   * key, because otherwise that event would look like a divergence.
+   */
   promised(key: string): void {
     if (!this.#pending.has(key)) (this.#refused ??= new Set()).add(key);
   }
 
-  /** A pending operation. */
   get(key: string): Operation | undefined {
     return this.#pending.get(key);
   }
@@ -115,7 +129,7 @@ export class OperationTable {
     const operation = this.#pending.get(key);
     if (operation === undefined) return undefined;
     this.#pending.delete(key);
-    // The cancellation of the run also ends what has never started.
+    // The end of an operation counts as work on the message that led to it, except in a cancelled run, where it may never have started.
     if (this.root.cancelledBy === null) this.messages?.started(operation);
     if (!operation.isInner) this.awaitable -= 1;
     for (let { saga } = operation.scope; saga !== null; saga = saga.outer) {
@@ -132,7 +146,10 @@ export class OperationTable {
     (this.#released ??= []).push(operation);
   }
 
-  /** Makes a pending step end without further retries; without an error, only if it is parked. */
+  /**
+   * Stops a step: it gets no more retries, and stays pending until the leader records how it ended (clean-up.ts). With a null error, the
+   * step is ended only if it is parked.
+   */
   stop(operation: Operation, error: Error | null): void {
     invariant(operation.work.type === "step", "only a step can be stopped");
     operation.stoppedBy = error;
@@ -144,7 +161,7 @@ export class OperationTable {
     this.cancelAll([scope], error);
   }
 
-  /** Rejects an operation, if it is pending, although its scope goes on. */
+  /** Cancels a single pending operation, without cancelling its scope. */
   cancelOne(operation: Operation, error: Error): void {
     if (operation.isSettled) return;
     this.release(operation);
@@ -170,13 +187,13 @@ export class OperationTable {
       } else if (operation.work.type === "step" && operation.stoppedBy !== cancelledBy) {
         this.stop(operation, cancelledBy);
       }
-      // The scope may have ended before its operation.
+      // A scope that ended before its operation may be missing from `scopes`, but its signal must be aborted too.
       scopes.add(operation.scope);
     }
     for (const cancelled of scopes) cancelled.abort();
   }
 
-  /** Tracks the listeners of the pending steps that were created in this turn. */
+  /** Tracks the promises of the steps created in this turn, because they may be in a race with a new wait (promise-listeners.ts). */
   trackSteps(): void {
     const created = this.#created ?? NONE;
     for (; this.#trackedCount < created.length; this.#trackedCount += 1) {
@@ -185,7 +202,7 @@ export class OperationTable {
     }
   }
 
-  /** In order of creation. */
+  /** Returns the pending operations in order of creation, which is the same on all nodes. */
   pending(): Iterable<Operation> {
     return this.#pending.values();
   }

@@ -51,15 +51,18 @@ export interface StepWork {
   readonly settings: StepSettings;
   /** In a fork: the id of the run whose idempotency key the step has. @defaultValue its own run */
   readonly keyRunId?: Uint8Array | undefined;
-  /** In a graph with dead letters: the step whose idempotency key it has. It overrides `keyRunId`. */
+  /**
+   * In a graph node that can be retried as a dead letter: the step, perhaps of an earlier execution, whose idempotency key this step uses,
+   * so that a service recognizes the repetition. It overrides `keyRunId`.
+   */
   readonly keyOf?: { readonly runId: Uint8Array; readonly key: string } | undefined;
   /** In a fork: an earlier run may have started an attempt, whose outcome is unknown. @defaultValue false */
   readonly mayHaveRun?: boolean | undefined;
   /** Set for the steps of a saga. `undoable`: it has a compensation, which needs its result. */
   readonly inSaga?: "undoable" | "plain" | undefined;
-  /** Its function applies the interceptors and mocks itself, so that they deal with what the node returns. */
+  /** Set for the step of a graph node. Its `fn` applies interceptors and mocks itself, so that they see what the node's function returns. */
   readonly isGraphNode?: true | undefined;
-  /** See `CallFacts`. */
+  /** This field and the next two are recorded with the outcome, and tell a fork which steps must run again. See `CallFacts`. */
   readonly undoes?: string | undefined;
   readonly isGate?: true | undefined;
   readonly afterFailure?: AfterFailure | undefined;
@@ -72,30 +75,35 @@ export interface StepSettings {
   readonly totalTimeoutMs: number | null;
   readonly heartbeatTimeoutMs: number | null;
   readonly isAtMostOnce: boolean;
-  /** True if the step's own options have `whenExhausted`. */
+  /** True if `whenExhausted` comes from the step's own options and not from defaults. Only then may a step in a handler park. */
   readonly hasOwnExhaustion: boolean;
-  /** True if its options or defaults have `"park"`, even if it is a step that never parks. */
+  /**
+   * True if the options or defaults say `whenExhausted: "park"`, even if this step cannot park. In a saga, all starts of such a step are
+   * recorded, so that a terminated run can report it (machine/parked.ts).
+   */
   readonly hasPark: boolean;
-  /** True if an operator cannot give its result. */
+  /** True if an operator may only retry or fail the step when it is parked, and not supply its result, as for the call of an AI model. */
   readonly refusesValue: boolean;
-  /** Null for the default, which depends on whether the step is in a saga. */
+  /**
+   * Whether a cancellation waits for the step's outcome (`wait`) or rejects it at once (`try`). Null means `wait` in a saga, otherwise
+   * `try`.
+   */
   readonly cancellation: "wait" | "try" | null;
   readonly runOn: RunOn;
-  /** The step needs capacity in each of them. */
+  /** An attempt starts only when each of these queues has capacity for it. */
   readonly queues: readonly StepQueue[];
-  /** "" for a step without a key. */
+  /** The key, such as a tenant, under which the step counts against the per-key limits of its queues; "" for none. */
   readonly queueKey: string;
-  /** Higher goes first. */
+  /** Among waiting steps, those with a higher priority start first. */
   readonly priority: number;
 }
 
 /** What the leader needs to make a call to another run. */
 export interface SendOwner {
-  /** Rows of the group. */
   readonly state: RowSource;
   readonly payloadBytesMax: number;
   readonly historyLimits: HistoryLimits;
-  /** Finds workflows by their names. */
+  /** Resolves a workflow that a call gives only by name, even if its definition is on another node. */
   readonly client: () => NewestWorkflows;
   /** Whether some node has this version of a workflow. */
   knowsWorkflow(name: string, version: number): boolean;
@@ -105,7 +113,9 @@ export interface SendOwner {
   targetRun(target: TargetRun): RunView | undefined;
   /** Applies the schema of a promise to the value that is to settle it. */
   checkSettlement(promise: RunName & { readonly key: string }, outcome: Outcome): Promise<Outcome>;
-  /** Returns a call as it is to be proposed, once the id of its message is free if it should be. */
+  /**
+   * Returns the call to propose. A message that repeats an earlier one may first have to wait for the verdict on whether that was handled.
+   */
   admit(call: SentCall): SentCall | Promise<SentCall>;
 }
 
@@ -114,23 +124,26 @@ export interface SendOrigin {
   readonly run: ActiveRun;
   readonly key: string;
   readonly owner: SendOwner;
-  /** The command level that all members support. */
+  /** The command level that all members support. The call must use no newer fields. */
   readonly knownLevel: number;
 }
 
 /** A call to another run. */
 export interface SendWork {
   readonly type: "send";
-  /** `prepare` is called again after a retryable error. @defaultValue false */
+  /** Whether the leader calls `prepare` again after a retryable error, instead of failing the call. @defaultValue false */
   readonly retries?: boolean;
-  /** Null unless it starts a child. */
+  /** What happens to the child when its parent is cancelled or ends; null if the call starts no child. */
   readonly child: ChildPolicy | null;
   /** Set for a start: the id that the caller chose, and the workflow. */
   readonly starts?: {
     readonly workflowId: string | undefined;
     readonly definition: AnyWorkflow | string;
   };
-  /** Returns a machine time at which the called run existed. @defaultValue any run with its number is called */
+  /**
+   * Returns a machine time at which the called run existed. Run numbers are reused once all runs of a workflow id are deleted, so this
+   * keeps the call from reaching a later run. @defaultValue any run with that number is called
+   */
   readonly knownAt?: (() => number | undefined) | undefined;
   /** Builds the call on the leader. If it rejects, nothing is sent and the caller gets the error. */
   readonly prepare: (place: SendOrigin) => Promise<SentCall>;
@@ -140,11 +153,11 @@ export interface SendWork {
 export interface CopiedChild {
   readonly workflowId: string;
   readonly runNumber: number;
-  /** Builds its start again. */
+  /** Builds the child's start command, in case the fork has to start the child again. */
   readonly prepare: SendWork["prepare"];
 }
 
-/** A change of the attributes by which the run is found. */
+/** A change of the run's attributes, by which listings can filter runs. */
 export interface AttributesWork extends Pick<AttributesSet, "attributes" | "removed"> {
   readonly type: "attributes";
 }
@@ -152,25 +165,28 @@ export interface AttributesWork extends Pick<AttributesSet, "attributes" | "remo
 /** The leader's work for an operation. `wait` means none: events or local state settle it. `WORK_KINDS` has the properties of each kind. */
 export type OperationWork =
   | StepWork
-  /** With a request id, this is the result of that update. */
+  /** Commits a value that the function has computed: that of a variable or, with `requestId`, the result of an update. */
   | {
       readonly type: "assign";
-      /** An append is encoded only if somebody asks. */
+      /** A function for an append to a list, so that only a node that proposes or verifies the append pays for encoding it. */
       readonly outcome: Outcome | (() => Outcome);
       readonly requestId?: Uint8Array | undefined;
-      /** For an append: returns the outcome that assigns the whole list instead. */
+      /** For an append: returns the outcome that assigns the whole list, which is proposed while some member does not support appends. */
       readonly whole?: () => Outcome;
-      /** It is committed even if its scope is cancelled meanwhile. */
+      /** True if the value is committed even if its scope is cancelled meanwhile. */
       readonly outlivesCancel?: boolean | undefined;
     }
   | { readonly type: "timer"; readonly due: TimerSet["due"] }
-  /** A question of `ctx.patched`, which `Patches` answers in a turn of its own. */
+  /** A call of `ctx.patched` that waits for its answer, which `Patches` gives in a turn of its own. */
   | { readonly type: "marker" }
-  /** The record of an answer that the function already has. `decide` is called between two turns. */
+  /** Records the answer to a marker that the leader's function has already acted on. `decide` encodes it after the turn. */
   | { readonly type: "markerRecord"; readonly decide: () => Outcome }
-  /** A question of `ctx.patched` without the rule `answersMarkersFirst`: the leader's record answers it. */
+  /** A call of `ctx.patched` under replay rules 0 and 1, where even the leader waits until the answer is committed. */
   | { readonly type: "loggedMarker" }
-  /** A decision of the leader that other nodes cannot repeat. It is called between two turns. */
+  /**
+   * Records a decision of the leader that other nodes might make differently, such as the validation of an update. `decide` is called
+   * between two turns. Unrelated to the verdict on unhandled messages.
+   */
   | { readonly type: "verdict"; readonly decide: () => Outcome }
   | AttributesWork
   | SendWork
@@ -186,9 +202,9 @@ export interface OperationHooks {
   readonly fired?: () => unknown;
   /** Maps the answer to a call, or the end of a child, to the caller's result. Throws the caller's error. */
   readonly answered?: (event: Sent | ChildEnded) => unknown;
-  /** A failure was committed. */
+  /** Called with a committed failure, before the operation's promise rejects. */
   readonly failed?: (failure: Failure, operation: Operation) => void;
-  /** The operation is cancelled. */
+  /** Called when the operation is cancelled without an outcome, before its promise rejects. */
   readonly cancelled?: () => void;
 }
 
@@ -206,11 +222,11 @@ export interface OperationOptions {
 
 /** The attempts and time that count towards a step's retry policy and total timeout. */
 interface StepCount {
-  /** Attempts up to this one do not count. */
+  /** Attempts up to this number do not count, because a resume has given the step a fresh set of attempts. */
   readonly attemptsBefore: number;
-  /** Number of later failed attempts that do not count either. */
+  /** Number of failed attempts since then that were not the step's fault, and so do not count either (`isUncounted`). */
   readonly uncountedAttempts: number;
-  /** Number of those that do not raise the backoff. */
+  /** How many of the `uncountedAttempts` do not raise the backoff either (`isWait`). */
   readonly waits: number;
   /** Machine time in ms from which durations count: the step's call, or the last resume of its run. */
   readonly since: number;
@@ -220,7 +236,7 @@ interface StepCount {
 interface FailedAttempts {
   readonly newestFailed: number;
   readonly isGivenUp: boolean;
-  /** One of them ended without the service's answer. */
+  /** True if some attempt ended without an answer from the service that it called, and so may have taken effect. */
   readonly isUnanswered: boolean;
 }
 
@@ -230,35 +246,37 @@ export interface Prepared {
   readonly value: unknown;
 }
 
-/** An operation of a run on this node. */
+/** One context call on this node: the promise that the function awaits, and the work that the leader does to settle it. */
 export class Operation {
   readonly key: string;
   readonly name: string;
   readonly scope: Scope;
-  /** Only the settings of a held step change. */
+  /** Replaced only for the step of a graph node whose options are not known when it is created (`GraphSupport.defer`). */
   work: OperationWork;
   readonly calledAt: number;
-  /** Seq of the event that was consumed last when it was called, or of the Admit of the queued fork in which it was pending. */
+  /**
+   * Seq of the event after which a leader could first start the operation, which tells a new leader whether an earlier one may have. It is
+   * `turnSeq`, or the seq of the Admit if the operation was pending in a queued fork.
+   */
   calledAfterSeq: number;
-  /** `after`, `follows` and `seenThrough` of its `CallFacts`. */
+  /** Seq of the event in whose turn the operation was created. It is recorded in `facts`, as are the next two fields. */
   readonly turnSeq: number;
   readonly follows: number;
   readonly #seenThrough: number | null;
   readonly isInner: boolean;
-  /** The promise that the function awaits. */
   readonly promise: Promise<unknown>;
   /** Set for a step whose scope is cancelled or whose saga has failed. It stays pending until the leader records how it ended. */
   stoppedBy: Error | null = null;
-  /** Returns true while this node must not start the step; null for most. See `GraphSupport.hold`. */
+  /** Returns true while a graph keeps this step from starting, as when its graph node is not registered here. Null for ordinary steps. */
   waitsForGraph: (() => boolean) | null = null;
-  /** Set on the leader when its outcome is in the history, which the function may not have consumed yet. */
+  /** Set on the leader once the outcome is committed. The operation is pending until that is consumed, but must not get another task. */
   isCommitted = false;
   readonly #hooks: OperationHooks | undefined;
   readonly #resolve: (value: unknown) => void;
   readonly #reject: (error: unknown) => void;
   #prepared: Prepared | null = null;
   #state: "pending" | "resolved" | "rejected" = "pending";
-  /** Null until an attempt fails or the run resumes. */
+  /** The step's failed attempts. Null until an attempt fails or the run resumes, so that most steps allocate nothing for it. */
   #count: (StepCount & FailedAttempts) | null = null;
 
   constructor(options: OperationOptions, calledAfterSeq: number, follows = 0, isRecorded = false) {
@@ -280,7 +298,7 @@ export class Operation {
     newReject = unset;
   }
 
-  /** What the outcome of a step or a call to another run records; undefined without the rule `recordsCalls`. */
+  /** Where in the function this call was made, which is stored with its outcome for planning forks. Undefined before replay rules 3. */
   get facts(): CallFacts | undefined {
     const seenThrough = this.#seenThrough;
     if (seenThrough === null) return undefined;
@@ -288,12 +306,12 @@ export class Operation {
     const step = work.type === "step" ? work : undefined;
     const afterFailure = step?.afterFailure ?? this.scope.afterFailure;
     const facts = { after, follows, seenThrough };
-    // Most calls have nothing else.
+    // Most calls have none of the optional facts, so spare them a second object.
     if ((step?.undoes ?? step?.isGate ?? afterFailure) === undefined) return facts;
     return { ...facts, undoes: step?.undoes, isGate: step?.isGate, afterFailure };
   }
 
-  /** Starting point for counting attempts and time. */
+  /** The attempts and time that count against the step's limits: all since its call, unless a failure or a resume has changed that. */
   get counted(): StepCount {
     return (
       this.#count ?? { attemptsBefore: 0, since: this.calledAt, uncountedAttempts: 0, waits: 0 }
@@ -304,12 +322,15 @@ export class Operation {
     return (this.#count?.newestFailed ?? 0) > 0;
   }
 
-  /** True if the latest attempt in the history was aborted by an orderly stop. */
+  /** True if the latest failed attempt was aborted because its node closed or left the cluster. Its outcome is unknown. */
   get wasGivenUp(): boolean {
     return this.#count?.isGivenUp === true;
   }
 
-  /** True if an attempt before this one ended without the service's answer. One that was lost with its node has no event. */
+  /**
+   * True if an attempt before `attempt` may have taken effect: it got no answer from the service that it called, or it was lost with its
+   * node. A lost attempt leaves no event, and shows only as a gap in the numbers.
+   */
   mayHaveTakenEffect(attempt: number): boolean {
     return this.#count?.isUnanswered === true || attempt > (this.#count?.newestFailed ?? 0) + 1;
   }
@@ -343,7 +364,7 @@ export class Operation {
     };
   }
 
-  /** Counts the operation as called at the Admit of its queued fork, which has this time and seq. */
+  /** Treats the operation as called when its queued fork was admitted, because no leader could start it before. */
   admitted(machineTime: number, seq: number): void {
     this.resetAttempts(machineTime);
     this.calledAfterSeq = seq;
@@ -371,7 +392,10 @@ export class Operation {
     this.#prepared = prepared;
   }
 
-  /** @throws {MalformedBytesError} when the committed bytes cannot be decoded; the operation stays pending. */
+  /**
+   * Settles the operation with its committed outcome.
+   * @throws {MalformedBytesError} when the bytes cannot be decoded; the operation stays pending.
+   */
   settle(outcome: Outcome): void {
     if (outcome.type === "failure") {
       this.#hooks?.failed?.(outcome.failure, this);
@@ -383,7 +407,6 @@ export class Operation {
     this.resolve(this.#hooks?.map === undefined ? value : this.#hooks.map(value, outcome));
   }
 
-  /** Its timer has fired. */
   settleTimer(): void {
     invariant(this.work.type === "timer", `${this.key} is not a timer`);
     this.resolve(this.#hooks?.fired?.());
@@ -413,22 +436,25 @@ export class Operation {
     return work.type === "send" || work.type === "child" ? (work.child?.onCancel ?? null) : null;
   }
 
-  /** True if it stays pending when its scope is cancelled, until its outcome is in the history. */
+  /**
+   * True if the operation stays pending when its scope is cancelled, until its outcome is in the history. By default a saga's steps do,
+   * because the saga must know whether to compensate them.
+   */
   get outlivesCancel(): boolean {
     const { work } = this;
     if (work.type === "assign") return work.outlivesCancel === true;
     if (work.type !== "step") return this.onCancel === "wait";
     const { cancellation } = work.settings;
     if (cancellation !== null) return cancellation === "wait";
-    // A graph is a saga whose scope is the run.
+    // A graph is a saga whose scope is the root, with the empty path. When the whole graph is cancelled, it waits for its plain steps too.
     const around = this.scope.saga?.scope;
     return work.inSaga !== undefined || (around?.path === "" && around.cancelledBy !== null);
   }
 
-  /** Cancelled with its scope. */
+  /** Rejects the operation without waiting for an outcome. The caller removes it from the pending operations. */
   cancel(error: Error): void {
     this.#hooks?.cancelled?.();
-    // The listeners of an internal promise expect no rejection.
+    // The engine attaches no rejection handlers to the promises of its own operations, so those stay unsettled.
     if (this.isInner) this.#state = "rejected";
     else this.reject(error);
   }
@@ -442,7 +468,7 @@ export class Operation {
   reject(error: unknown): void {
     if (this.#state !== "pending") return;
     this.#state = "rejected";
-    // The function may await it in a later turn.
+    // The function may await the promise only in a later turn. Until then, Node.js would report the rejection as unhandled.
     void suppressUnhandled(this.promise);
     this.#reject(error);
   }
@@ -471,7 +497,8 @@ export function sameBytes(one: Uint8Array, other: Uint8Array): boolean {
   return true;
 }
 
-// One executor for all promises, because a closure for each would be a quarter of an operation's memory.
+// All operations pass the same callback to `new Promise`, and get their resolvers through these variables. A closure for each would be a
+// quarter of an operation's memory.
 let newResolve: (value: unknown) => void = unset;
 let newReject: (error: unknown) => void = unset;
 
@@ -513,7 +540,10 @@ export function isUncounted(failure: Failure): boolean {
   return isWait(failure) || isEngineFailure(failure);
 }
 
-/** True for a `RetryAfter` that uses no attempt, and for an attempt that an orderly stop has aborted. */
+/**
+ * True for a failure that neither uses up an attempt nor raises the backoff: a `RetryAfter` with `usesAttempt: false`, or an attempt that
+ * was aborted because its node closed or left.
+ */
 export function isWait(failure: Failure): boolean {
   if (isGivenUp(failure)) return true;
   const isRequest = failure.code === "ERR_RETRY_AFTER";

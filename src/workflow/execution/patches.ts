@@ -1,13 +1,36 @@
 /**
- * Patches answers `ctx.isPatched` and `ctx.patched`: whether a run takes the branch that was added to the code later.
+ * Patches answers markers (`ctx.isPatched`, `ctx.patched`): whether a run takes the branch that was added to the code later. A marker is
+ * true if the run's history has a *record*, a Checkpoint `patch:id`, that says so. Otherwise it is false.
+ * Take `pack; if (ctx.isPatched("weigh")) weigh; sleep`:
  *
- * Invariants: a run has one answer per marker, in all scopes, and the history determines it: an event `patch:id` records it, and without
- * one it is false. The leader dispatches nothing between an answer and its record. `isPatched` answers at once, and `patched`, under the
- * rule `answersMarkersFirst`, before any further event is consumed, so a marker changes nothing in a run's past. Its record may follow
- * other events, and is looked up ahead. A node whose answer the history contradicts replays the run.
+ * ```
+ * seq  the old code has passed this point   the new code gets there first
+ * 0    RunStart                             RunStart
+ * 1    Checkpoint step:pack#0               Checkpoint step:pack#0
+ * 2    TimerFired sleep#0                   Signal, which overtook the record
+ * 3                                         Checkpoint patch:weigh, next: step:weigh#0
+ * 4                                         Checkpoint step:weigh#0
+ * ```
  *
- * The record also names an operation that followed the marker. Code that does not ask for the marker must have created it: then the marker
- * has been removed. Otherwise the code is older than the marker.
+ * `isPatched` must answer in the turn of event 1. The first of these that applies decides:
+ *
+ * 1. A record among the queued events gives the answer.
+ * 2. The leader decides, unless a queued event belongs to an operation that the function has not created, or an earlier leader may have
+ *    consumed event 2. It answers false if the state has such an operation (`isInOldBranch`): a timer, a retry, or a compensation.
+ * 3. If any event is queued, the answer is false. A follower that has the Signal but not yet event 3 is wrong here, and replays the run
+ *    when the record arrives.
+ * 4. A follower with nothing queued *guesses* true. It replays the run if another event arrives without the record, or if it becomes the
+ *    leader.
+ *
+ * `patched` has the same record, but answers in a turn of its own, so a follower waits instead of guessing. The marker is *open* meanwhile.
+ * It is answered before any further event is consumed, so that adding it changes nothing in a run's past. Under replay rules 0 and 1, the
+ * leader waits for the record too.
+ *
+ * Code that never asks for the marker consumes the record too. If it has created the operation that the record names as `next`, it has the
+ * new branch, and the marker was removed. Otherwise the code is older than the marker, and the run is blocked on that node.
+ *
+ * Invariants: a run has one answer per marker, in all scopes. The leader dispatches nothing else until it has consumed its record, so a
+ * crash before the commit leaves no effect of the new branch.
  */
 
 import { ContextMisuseError } from "../../errors/index.ts";
@@ -22,41 +45,44 @@ import { trackUnder } from "./promise-listeners.ts";
 
 const PREFIX = "patch:";
 
-/** The value of a record. An object means true. `next` is empty if no operation followed; `isSync` is set by `ctx.isPatched`. */
+/**
+ * The value of a record. An object means true. `next` is the key of an operation that followed the marker, or "". `isSync` says that
+ * `ctx.isPatched` wrote it, which MarkerOrder needs to know.
+ */
 export type Answer =
   | boolean
   | { readonly next: string; readonly isSync?: true; readonly refusal?: SizeRefusal };
 
-/** The sizes of a PayloadTooLargeError. */
+/** The sizes in the leader's PayloadTooLargeError. They are recorded so that every node throws the same error. */
 export interface SizeRefusal {
   readonly limitBytes: number;
   readonly actualBytes: number;
 }
 
-/** Start of the keys of the markers that record a value as too large. */
+/** Prefix of the keys of the engine's own markers, which record that a value was too large. See `Patches.refusal`. */
 export const REFUSAL_PREFIX = "patch:raftwork-too-large-";
 
 const SYNC_TRUE = { next: "", isSync: true } as const;
 
-/** True for the keys of markers. */
+/** True for the key of a marker. Such keys have no scope path, because one answer applies to the whole run. */
 export function isPatchKey(key: string): boolean {
   return key.startsWith(PREFIX);
 }
 
-/** The markers of one run on this node. */
+/** The answers that one executor has given to markers, and those that it still has to give, record or confirm. */
 export class Patches {
   readonly #executor: RunExecutor;
   readonly order: MarkerOrder;
-  /** By key. */
+  /** The answers so far, by key, so that a marker that is asked again gets the same one. */
   readonly #answers = new Map<string, Answer>();
   readonly #open = new Map<string, Operation>();
   /** Keys of the markers that this follower has taken for true before the leader's record. */
   readonly #guesses = new Set<string>();
   /** The records of answers that this node has given as the leader, until they are consumed. */
   readonly unrecorded: Set<Operation> = new Set();
-  /** Key of the operation that the function created last, apart from markers. */
+  /** Key of the newest operation apart from markers, for the `next` of a record. */
   #lastKey: string | null = null;
-  /** Number of calls of `refusal`. */
+  /** Number of calls of `refusal`, which gives each its own key. */
   #judgedCount = 0;
   /** True once no more events will be fed: see `runToEnd`. */
   #hasAllEvents = false;
@@ -66,12 +92,15 @@ export class Patches {
     this.order = new MarkerOrder(executor);
   }
 
-  /** True while the function waits for an answer. */
+  /** True while the function awaits `ctx.patched`. */
   get isOpen(): boolean {
     return this.#open.size > 0;
   }
 
-  /** True while the function of this follower acts on a guessed answer. Nothing that it does may show outside, because the guess may be wrong. */
+  /**
+   * True while this follower's function acts on a guess. The guess may be wrong, so nothing may show outside: the node passes queries to
+   * other nodes, refuses to run the run's steps, aborts no attempt and reports no mismatch.
+   */
   get isGuessing(): boolean {
     return this.#guesses.size > 0;
   }
@@ -86,7 +115,7 @@ export class Patches {
     return [...this.#answers.keys()].filter((key) => this.#answers.get(key) !== false);
   }
 
-  /** `ctx.isPatched`. */
+  /** Answers `ctx.isPatched` at once, by the four cases in the header. */
   isPatched(id: string): boolean {
     const key = operationKey("", { kind: "patch", name: id, count: null });
     if (this.#open.has(key)) {
@@ -101,8 +130,9 @@ export class Patches {
   }
 
   /**
-   * Returns the leader's refusal of the next value that must be judged at once, or null if it fits. `own` is this node's. Only a refusal is
-   * recorded, as a marker that is true.
+   * Decides whether an input of `continueAsNew` is too large, under replay rules 4. Size limits differ between nodes, but the function must
+   * take the same path on all, so the leader's refusal is recorded as a marker. A value that fits needs no record. `own` is the refusal by
+   * this node's limit, if any. Returns the refusal that counts, or null if the value is accepted.
    */
   refusal(own: SizeRefusal | null): SizeRefusal | null {
     const key = `${REFUSAL_PREFIX}${this.#judgedCount++}`;
@@ -112,7 +142,7 @@ export class Patches {
     return refusalIn(answer);
   }
 
-  /** `ctx.patched`. */
+  /** Answers `ctx.patched`. Unless the answer is known, the marker stays open until `answerBefore` or its record settles it. */
   patched(id: string): Promise<boolean> {
     const executor = this.#executor;
     const key = operationKey("", { kind: "patch", name: id, count: null });
@@ -134,7 +164,10 @@ export class Patches {
     return operation.promise as Promise<boolean>;
   }
 
-  /** Uses a turn for the markers instead of delivering `head`, the next event. Returns false if they need none, or have to wait. */
+  /**
+   * Checks the guesses and answers an open marker before `head`, the next event, is delivered. Returns true if that has used up the turn,
+   * so that `head` must stay queued.
+   */
   answerBefore(head: RunEvent | undefined): boolean {
     const executor = this.#executor;
     const headKey = head?.command.type === "Checkpoint" ? head.command.key : "";
@@ -145,7 +178,8 @@ export class Patches {
     const { key, name } = marker;
     const recorded = this.#recordAhead(key);
     if (recorded !== undefined) return this.#resolve(marker, recorded);
-    // The leader records the answers of one turn together, in order, so this one may be next.
+    // `head` is another marker's record, which is no sign of the old branch: the leader records the answers of a turn in order, so this
+    // marker's record may still follow.
     if (isRecord && !this.#open.has(headKey)) return false;
     const decided = this.#decide(key);
     if (decided === null) return head !== undefined && this.#resolve(marker, false);
@@ -158,7 +192,10 @@ export class Patches {
     return true;
   }
 
-  /** Handles a record that no operation waits for. Returns the key of an operation that the function should have created, or null. */
+  /**
+   * Consumes a record that no operation waits for, as on a follower or in a replay. Returns null if it fits what the function did.
+   * Otherwise returns the key at which the run diverges: the marker's if it got another answer here, or `next` if the code is older.
+   */
   learn(key: string, outcome: Outcome): string | null {
     const executor = this.#executor;
     const answer = answerOf(key, outcome);
@@ -191,18 +228,18 @@ export class Patches {
     return needsTurn;
   }
 
-  /** Uses a turn that has no event for `runToEnd`. Returns false if there is nothing to answer. */
+  /** In the turn that `runToEnd` has requested, answers an open marker with false. Returns false if there is nothing to answer. */
   answerAtEnd(): boolean {
     return this.#hasAllEvents && this.takeOldBranch();
   }
 
-  /** Answers a synchronous marker that has no record. */
+  /** Answers `ctx.isPatched` when no record is queued: cases 2 to 4 in the header. */
   #decideNow(key: string, name: string): Answer {
     const executor = this.#executor;
     const decided = this.#decide(key);
     if (decided !== null) {
       this.#record(key, name, () => {
-        // Later calls of the turn may come from parallel code, which the old code has too.
+        // `next` is the first call after the marker. Later calls of the turn may come from parallel code, which the old code has too.
         const keys = Array.from(executor.operations.pending(), (one) => one.key);
         const after = keys.slice(keys.indexOf(key) + 1);
         const next = after.find((one) => executor.operations.root.hasMade(one)) ?? "";
@@ -216,7 +253,7 @@ export class Patches {
     return SYNC_TRUE;
   }
 
-  /** Answers for a value that has no record, and is too large on this node. */
+  /** Like `#decideNow`, for a value that is too large on this node and has no record. `yes` is the answer that refuses the value. */
   #decideRefusal(key: string, yes: Answer): Answer {
     const decided = this.#decide(key);
     if (decided === true) this.#record(key, key.slice(PREFIX.length), () => yes);
@@ -263,7 +300,10 @@ export class Patches {
     this.unrecorded.add(record);
   }
 
-  /** True for an event of an operation that the function has not created. The run's own timers have keys that start with `$`. */
+  /**
+   * True for an event of an operation that the function has not created, which shows that the run went on without the marker. The engine's
+   * own keys, which start with `$`, other markers, and a fork's kept outcomes do not show that.
+   */
   #isOfOldBranch(event: RunEvent): boolean {
     const { command } = event;
     const { operations, call } = this.#executor;
@@ -299,7 +339,7 @@ export class Patches {
     return this.#lastKey;
   }
 
-  /** The first answer holds. */
+  /** Closes a marker and returns its answer. An earlier answer wins over `given`, because the function may have acted on it. */
   #answer(key: string, given: Answer): Answer {
     this.#open.delete(key);
     const answer = this.#answers.get(key) ?? given;

@@ -1,6 +1,6 @@
 /**
- * Tracks whether a promise has a listener, that is, whether its result can still reach a listener. A wait that has lost its race must not take
- * the signal meant for the next wait.
+ * Tracks whether any code still listens to a promise. A wait for a signal that has lost a `Promise.race`, say against a sleep, stays
+ * pending. It must not take the signal that is meant for the next wait, because no code would see that signal.
  *
  * Tracked promises get a prototype with its own `then` and `constructor`. `await` reads only `constructor`. Combinators (Promise.race and
  * the like) read it too, and then call `then` with native callbacks, one or both of which they share among their promises. Once a shared
@@ -14,11 +14,10 @@ import type { ReplayRules } from "../../model/base/replay-rules.ts";
 /** A native callback that was passed to `then`. */
 interface NativeCallback {
   isCalled: boolean;
-  /** User code passed it to `then`, not a combinator, so a call of it proves nothing. */
+  /** True if user code, and not a combinator, passed the callback to `then`. A call of it then does not show that a race is over. */
   isFromUserCode: boolean;
 }
 
-/** The listeners of one promise. */
 class Listeners {
   /** Reads of `constructor`: one for each `await`, and one for each combinator. */
   #reads = 0;
@@ -26,7 +25,7 @@ class Listeners {
   /** Callbacks of the combinators that may still listen. */
   #callbacks: (readonly NativeCallback[])[] = [];
   #hasPermanentListener = false;
-  /** Listeners of the promises that `then` has derived from it, if they count instead of its callbacks. */
+  /** With `followsThen`: the listeners of the promises that `then` has returned, which count instead of its callbacks. Otherwise null. */
   readonly derived: Listeners[] | null;
   observedAgain: (() => void) | null = null;
 
@@ -66,7 +65,7 @@ class Listeners {
     this.#hasPermanentListener = true;
   }
 
-  /** Counts the listeners of a derived promise as its own. */
+  /** Counts the listeners of `promise.then(...)` as listeners of `promise`, so that both lose a race together. */
   follow(derived: Listeners): void {
     this.#listens();
     this.derived?.push(derived);
@@ -84,22 +83,24 @@ const known = new WeakMap<object, Listeners>();
 const nativeCallbacks = new WeakMap<object, NativeCallback>();
 /** Listeners of the promise whose `constructor` was read last. A combinator calls `then` right after that read. */
 let lastRead: Listeners | null = null;
-/** True while this module itself causes the reads. */
+/** True while this module calls the native `then`, whose read of `constructor` must not count as a listener. */
 let isInside = false;
 
 // oxlint-disable-next-line typescript/unbound-method -- called with the promise as its `this`
 const nativeThen: Promise<unknown>["then"] = Promise.prototype.then;
 type Reaction = ((input: unknown) => unknown) | null | undefined;
 
-/** Starts tracking the listeners of a promise, and returns it. Earlier listeners are not seen. With `followsThen`, a callback of `then` is
- * no listener once the promise that `then` returned has lost its race. */
+/**
+ * Starts tracking the listeners of a promise, and returns it. Earlier listeners are not seen. With `followsThen`, a callback of `then`
+ * stops counting as a listener once the promise that `then` returned has lost its race.
+ */
 export function trackListeners<P extends Promise<unknown>>(promise: P, followsThen = false): P {
   if (known.has(promise)) return promise;
   known.set(promise, new Listeners(followsThen));
   return Object.setPrototypeOf(promise, TRACKED) as P;
 }
 
-/** Like `trackListeners`, as far as a run's replay rules ask for it. The listeners decide which wait gets a signal, so old runs must not change. */
+/** Tracks a promise as far as the run's replay rules say. Tracking decides which wait gets a signal, so older runs must replay without it. */
 export function trackUnder<P extends Promise<unknown>>(rules: ReplayRules, promise: P): P {
   return rules.tracksListeners ? trackListeners(promise, rules.tracksAllRaces) : promise;
 }
@@ -125,7 +126,7 @@ export function isAwaited(promise: Promise<unknown>): boolean {
   return known.get(promise)?.isAwaited ?? true;
 }
 
-/** False if all listeners were races that are over. True if there has been no listener yet. */
+/** False if the promise was only used in races that are over. True if it has had no listener yet, because it may still be awaited. */
 export function hasListener(promise: Promise<unknown>): boolean {
   return known.get(promise)?.hasListener ?? true;
 }
@@ -167,7 +168,7 @@ const TRACKED: object = Object.create(Promise.prototype, {
         noted(onRejected, rejected),
       ]);
       isInside = false;
-      // A derived promise may win a race too.
+      // Track the promise that `then` returns too. If it wins a race, that is the only way to see that the others have lost.
       if (!isCombined) void trackListeners(derived, follows);
       if (follows) listeners.follow(known.get(derived) as Listeners);
       return derived;
@@ -192,7 +193,7 @@ function noted(reaction: Reaction, function_: NativeCallback | undefined): React
 
 const ANONYMOUS_NATIVE = "function () { [native code] }";
 
-/** Native callbacks have no name, unlike functions made by `bind`. */
+/** True for the resolving functions that a combinator passes to `then`. Bound functions print as native code too, but have a name. */
 function isNativeCallback(reaction: Reaction): reaction is (input: unknown) => unknown {
   return (
     typeof reaction === "function" &&
