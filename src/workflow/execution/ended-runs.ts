@@ -6,6 +6,7 @@
  */
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunEvent } from "../../model/history-event.ts";
+import { invariant } from "../../util/assert.ts";
 import { type Logger, silentLogger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { RunExecutor } from "./executor.ts";
@@ -33,6 +34,8 @@ type EndedQueryResult<T> =
   /** The code on this node takes a different path than the run did. */
   | { readonly type: "unable"; readonly blockedBy: Error };
 
+type EndedRunsOptions = Pick<ReplayOptions, "settings" | "scheduler" | "guard">;
+
 interface CachedRun {
   readonly replayed: Promise<ReplayedRun>;
   /** Number of queries in progress. The run is evicted only at 0. */
@@ -42,17 +45,13 @@ interface CachedRun {
 
 /** Answers queries to ended runs. It caches their replayed functions, so that a series of queries costs one replay. */
 export class EndedRuns {
-  readonly #options: Pick<ReplayOptions, "settings" | "scheduler" | "guard">;
+  readonly #options: EndedRunsOptions;
   /** By run id, least recently queried first. */
   readonly #cached = new Map<string, CachedRun>();
   #waiting: (() => void)[] = [];
   #isClosed = false;
 
-  constructor({
-    settings,
-    scheduler,
-    guard,
-  }: Pick<ReplayOptions, "settings" | "scheduler" | "guard">) {
+  constructor({ settings, scheduler, guard }: EndedRunsOptions) {
     this.#options = {
       settings: { ...settings, verifyDeterminism: "off", callGuard: undefined },
       scheduler,
@@ -102,6 +101,7 @@ export class EndedRuns {
     }
     const cached: CachedRun = { replayed: this.#replay(ended), asking: 1, timer: null };
     this.#cached.set(key, cached);
+    invariant(this.#cached.size <= ENDED_MAX, "more ended runs are cached than the limit allows");
     return cached;
   }
 

@@ -132,6 +132,7 @@ export class OperationTable {
     // The end of an operation counts as work on the message that led to it, except in a cancelled run, where it may never have started.
     if (this.root.cancelledBy === null) this.messages?.started(operation);
     if (!operation.isInner) this.awaitable -= 1;
+    if (this.awaitable < 0) throw new InvariantError(`${key} was pending, but not counted`);
     for (let { saga } = operation.scope; saga !== null; saga = saga.outer) {
       saga.operations.delete(operation);
       saga.changed();
