@@ -190,7 +190,7 @@ export interface RuntimeOptions {
   lockTimeout?: Duration | undefined;
   /**
    * Process signals that close the runtime. The process exits at most a second after the runtime has closed, unless your program also
-   * handles the signal; then your handler must end the process. A second signal ends it immediately. Only Windows sends SIGBREAK.
+   * handles the signal; then your handler must end the process. A second signal, over 0.5 s later, ends it at once. Only Windows sends SIGBREAK.
    * @defaultValue none
    */
   closeOn?: ReadonlyArray<"SIGTERM" | "SIGINT" | "SIGHUP" | "SIGBREAK"> | undefined;

@@ -79,7 +79,7 @@ const shows = {
       ctx.step("hangs", async () => {
         print(process.pid);
         process.kill(process.pid, "SIGTERM");
-        setTimeout(() => process.kill(process.pid, "SIGTERM"), 100);
+        setInterval(() => process.kill(process.pid, "SIGTERM"), 100);
         await new Promise(() => {});
       }),
     );

@@ -147,6 +147,25 @@ describe("the process", () => {
     },
   );
 
+  slowTest(
+    "a Ctrl-C that npm forwards as well counts once, so the running step finishes",
+    async () => {
+      const child = start(`
+      const slow = defineWorkflow({ name: "slow", version: 1 }, async (ctx) =>
+        ctx.step("slow", async () => {
+          const [first] = process.listeners("SIGINT");
+          process.kill(process.pid, "SIGINT");
+          while (process.listeners("SIGINT").includes(first)) await new Promise(setImmediate);
+          process.kill(process.pid, "SIGINT");
+          console.log("finished");
+        }));
+      const runtime = await WorkflowRuntime.open({ ...options, workflows: [slow], closeOn: ["SIGINT"] });
+      await runtime.startWorkflow(slow);
+    `);
+      expect(await child.ended).toMatchObject({ code: 0, stdout: "finished\n" });
+    },
+  );
+
   slowTest("a second signal ends it while it waits for steps", async () => {
     const child = start(`
       const hangs = defineWorkflow({ name: "hangs", version: 1 }, async (ctx) =>

@@ -16,6 +16,8 @@ export const STOP_SIGNALS: readonly ClosingSignal[] =
 
 /** Grace period after the runtime has closed, in ms, so that code waiting for it can finish its own work. */
 const EXIT_GRACE_MS = 1000;
+/** A signal that is repeated within this time counts once, in ms. Under `npm start`, Ctrl-C arrives from the terminal and again from npm. */
+const REPEAT_MS = 500;
 /** A process that a signal ended exits with this code plus the signal's number. */
 const SIGNAL_EXIT_BASE = 128;
 /** Process 1 of a container cannot be ended by a signal that it does not handle. */
@@ -28,7 +30,7 @@ const HANDLERS_KEY: unique symbol = Symbol.for("raftwork.closingSignals");
 type Handlers = Map<unknown, "listens" | "closes">;
 
 /**
- * Calls `close` when the signal arrives. The handler runs once, so a second signal ends the process immediately.
+ * Calls `close` when the signal arrives. The handler runs once, so a later signal ends the process immediately.
  * `close` must resolve even if closing fails. Returns a function that removes the handler.
  */
 export function closeOnSignal(signal: ClosingSignal, close: () => Promise<void>): () => void {
@@ -37,7 +39,9 @@ export function closeOnSignal(signal: ClosingSignal, close: () => Promise<void>)
     // This handler is prepended, so the program's `once` listeners have not been removed yet.
     const isOurs = process.listeners(signal).every((one) => handlers.has(one));
     handlers.set(onSignal, "closes");
-    if (isOurs && process.pid === INIT_PID) exitOnSecondSignal(signal);
+    // In this order: without a listener, even for a moment, the repeated signal would end the process.
+    if (isOurs) ignoreRepeats(signal, handlers);
+    process.off(signal, onSignal);
     if (isOurs) process.on("uncaughtException", ignoreClosedError);
     void close().then(() => {
       handlers.delete(onSignal);
@@ -46,7 +50,7 @@ export function closeOnSignal(signal: ClosingSignal, close: () => Promise<void>)
     });
   };
   handlers.set(onSignal, "listens");
-  process.prependOnceListener(signal, onSignal);
+  process.prependListener(signal, onSignal);
   return () => {
     process.off(signal, onSignal);
     if (handlers.get(onSignal) === "listens") handlers.delete(onSignal);
@@ -77,6 +81,13 @@ function ignoreClosedError(error: unknown): void {
   });
 }
 
-function exitOnSecondSignal(signal: ClosingSignal): void {
-  process.once(signal, () => process.exit(SIGNAL_EXIT_BASE + constants.signals[signal]));
+function ignoreRepeats(signal: ClosingSignal, handlers: Handlers): void {
+  const ignore = (): void => {};
+  handlers.set(ignore, "listens");
+  process.on(signal, ignore);
+  setTimeout(() => {
+    if (process.pid === INIT_PID)
+      process.once(signal, () => process.exit(SIGNAL_EXIT_BASE + constants.signals[signal]));
+    process.off(signal, ignore);
+  }, REPEAT_MS).unref();
 }
