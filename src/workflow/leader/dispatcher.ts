@@ -459,7 +459,8 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
       if (work.type !== "step" || slot.tasks.has(key)) continue;
       const known = slot.run.pending(key);
       if (longRunningAttempt(known) !== null) this.#task(slot, operation, executor);
-      if (stoppedBy !== null || known !== undefined) continue;
+      // A task would start its step when the run resumes, which must not happen once the function has ended.
+      if (stoppedBy !== null || known !== undefined || executor.call.ending !== null) continue;
       if (hasStarted({ slot, operation }, undefined) !== "no") continue;
       if (!executor.events.find(({ command }) => "key" in command && command.key === key))
         this.#task(slot, operation, executor);
