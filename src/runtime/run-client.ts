@@ -119,7 +119,8 @@ import type { Registry } from "../workflow/execution/registry.ts";
 export interface RunClientOptions {
   /** @throws {RuntimeClosedError} if the node has closed. */
   readonly service: () => WorkflowService;
-  readonly registry: Pick<Registry, "get" | "newest"> & Partial<Pick<Registry, "checkSame">>;
+  readonly registry: Pick<Registry, "get" | "newest"> &
+    Partial<Pick<Registry, "checkSame" | "forCaller">>;
   readonly ids: IdSource;
   readonly callTimeoutMs: number;
   readonly payloadBytesMax: number;
@@ -515,7 +516,9 @@ export class RunClient implements WorkflowClient {
       callTimeoutMs,
       payloadBytesMax,
       definition: (workflow) =>
-        registry.get(workflow.name, workflow.version) ?? definitionDetails(workflow),
+        registry.forCaller?.(workflow) ??
+        registry.get(workflow.name, workflow.version) ??
+        definitionDetails(workflow),
       again: (workflow, input, bounds) =>
         encodeForkInput(workflow, { input, bounds }, this.#options),
     };
@@ -568,7 +571,7 @@ function startable(
     });
   }
   const { name, version: defined } = workflow;
-  const registered = source.registry.get(name, defined);
+  const registered = source.registry.forCaller?.(workflow) ?? source.registry.get(name, defined);
   if (registered !== undefined && name === GRAPH_WORKFLOW) {
     const onFailure = definitionDetails(workflow)?.onFailure;
     return { type: "here", workflow: { ...registered, onFailure } };

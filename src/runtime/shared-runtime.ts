@@ -5,7 +5,7 @@
  */
 import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
-import { acceptTypeCopies } from "../model/values/value-types.ts";
+import { typeCopies, type ValueType, valueTypes } from "../model/values/value-types.ts";
 import { detached } from "../util/async-context.ts";
 import { checkOptions, type RuntimeOptions } from "./options.ts";
 import { insideOf, type RuntimeInside, WorkflowRuntime } from "./workflow-runtime.ts";
@@ -15,14 +15,23 @@ interface Shared {
   evaluations: number;
   /** The newest evaluation whose workflows are registered. */
   registered: number;
+  /** The types that were registered up to the last evaluation. */
+  types: readonly ValueType[];
   opened?: { readonly options: RuntimeOptions; readonly runtime: Promise<WorkflowRuntime> };
+}
+
+interface Evaluation {
+  readonly number: number;
+  readonly options: RuntimeOptions;
+  /** The types that it has registered, whose classes its workflows use. */
+  readonly types: readonly ValueType[];
 }
 
 const SHARED_KEY: unique symbol = Symbol.for("raftwork.sharedRuntime");
 /** Options that hold the user's own objects, which cannot be compared. */
 const CODE_OPTIONS: ReadonlySet<string> = new Set(["workflows", "log", "logger", "interceptors"]);
-
-const isProduction = (): boolean => process.env["NODE_ENV"] === "production";
+const UNCLEAR_TYPE =
+  "workflows may get another bundle's copy of this class: call registerType in the module that calls sharedRuntime";
 
 /**
  * Returns a function that gives the process's one runtime, and opens it at the first call. Use it with Next.js, Vite and other frameworks
@@ -41,9 +50,10 @@ export function sharedRuntime(
   options: RuntimeOptions | (() => RuntimeOptions | Promise<RuntimeOptions>) = {},
 ): () => Promise<WorkflowRuntime> {
   const holder = globalThis as { [SHARED_KEY]?: Shared };
-  const shared = (holder[SHARED_KEY] ??= { evaluations: 0, registered: 0 });
-  const evaluation = ++shared.evaluations;
-  acceptTypeCopies(!isProduction());
+  const shared = (holder[SHARED_KEY] ??= { evaluations: 0, registered: 0, types: [] });
+  const number = ++shared.evaluations;
+  const types = typesSince(shared.types);
+  shared.types = typeCopies();
   const get = async (): Promise<WorkflowRuntime> => {
     if (process.env["NEXT_PHASE"] === "phase-production-build") {
       throw new InvalidArgumentError({
@@ -53,7 +63,9 @@ export function sharedRuntime(
         found: "a call during `next build`, which would run pending steps",
       });
     }
-    return join(shared, evaluation, typeof options === "function" ? await options() : options);
+    const known = typeCopies();
+    const given = typeof options === "function" ? await options() : options;
+    return join(shared, { number, options: given, types: [...types, ...typesSince(known)] });
   };
   let result: Promise<WorkflowRuntime> | undefined;
   return () =>
@@ -66,11 +78,14 @@ export function sharedRuntime(
 /** Opens the runtime, or gives the open one the workflows of another evaluation. */
 async function join(
   shared: Shared,
-  evaluation: number,
-  options: RuntimeOptions,
+  { number, options, types }: Evaluation,
 ): Promise<WorkflowRuntime> {
+  const becomeNewest = (): void => {
+    shared.registered = number;
+    for (const type of types) valueTypes.set(type.name, type);
+  };
   if (shared.opened === undefined) {
-    shared.registered = evaluation;
+    becomeNewest();
     shared.opened = { options, runtime: WorkflowRuntime.open(options) };
     shared.opened.runtime.catch(() => delete shared.opened);
     return shared.opened.runtime;
@@ -87,10 +102,15 @@ async function join(
   // Lets a turn that is in progress end before its run is replayed.
   await new Promise<void>((resolve) => void core.scheduler.setImmediate(resolve));
   if (core.lifecycle !== "open") return runtime;
-  const replaces = !isProduction() && evaluation > shared.registered;
+  const replaces = process.env["NODE_ENV"] !== "production" && number > shared.registered;
   for (const added of core.registry.addAgain(workflows, replaces))
     detached(() => core.group.definitionAdded(added));
-  if (replaces) shared.registered = evaluation;
+  if (replaces) becomeNewest();
+  // After an edit, Next.js evaluates only the changed modules of one bundle. A type from an unchanged module may be another bundle's.
+  const isUnclear = (copy: ValueType): boolean =>
+    copy !== valueTypes.get(copy.name) && !types.some(({ name }) => name === copy.name);
+  const unclear = replaces && process.env["NEXT_RUNTIME"] && typeCopies().findLast(isUnclear);
+  if (unclear) core.logger.warn({ typeName: unclear.name }, UNCLEAR_TYPE);
   const names = Object.keys({ ...first, ...options }) as (keyof RuntimeOptions)[];
   const changed = names.filter(
     (name) => !CODE_OPTIONS.has(name) && differ(first[name], options[name]),
@@ -98,6 +118,10 @@ async function join(
   if (changed.length > 0)
     core.logger.warn({ options: changed }, "restart to apply changed options");
   return runtime;
+}
+
+function typesSince(known: readonly ValueType[]): ValueType[] {
+  return typeCopies().filter((type) => !known.includes(type));
 }
 
 /** Compares plain data. Each evaluation makes its own functions and instances, so those do not count. */

@@ -11,6 +11,7 @@ import {
   WorkflowRuntime,
 } from "raftwork";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { z } from "zod";
 import { collect, deferred, errorOf } from "../support/promises.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 
@@ -103,11 +104,15 @@ describe.each(["development", "production"])("in %s", (mode) => {
       const { run } = evaluate(
         async (ctx, price) =>
           Money.cents(price) + Money.cents(await ctx.step("fee", () => new Money(1))),
+        { definition: { input: z.instanceof(Money) } },
       );
       return () => run(new Money(5));
     };
     const first = bundle();
     expect([await first(), await bundle()(), await first()]).toEqual([6, 6, 6]);
+    // A page that is evaluated, and does not use the runtime.
+    bundle();
+    expect([await first(), warnings()]).toEqual([6, []]);
   });
 
   test("a module that loads after the close does not open it again", async () => {
@@ -201,6 +206,17 @@ describe("an edit", () => {
     await waitsFor(second, "queue");
     await limited(2).getRuntime();
     await waitsFor(second, "operation");
+  });
+
+  test("in Next.js warns if it does not say which copy of a class its workflows use", async () => {
+    vi.stubEnv("NEXT_RUNTIME", "nodejs");
+    for (const _bundle of ["route", "page"]) {
+      registerType({ name: "Price", is: () => false, encode: String, decode: String });
+      await evaluate(returning("")).getRuntime();
+    }
+    expect(JSON.stringify(warnings())).not.toContain("Price");
+    await evaluate(returning("")).getRuntime();
+    expect(JSON.stringify(warnings())).toContain("Price");
   });
 
   test("with a mistake is rejected, and leaves the workflows as they are", async () => {

@@ -50,24 +50,22 @@ const holder = globalThis as { [TYPES_KEY]?: Map<string, ValueType> };
 /** The types of this process by name, in order of registration. */
 export const valueTypes: Map<string, ValueType> = (holder[TYPES_KEY] ??= new Map());
 
-/** Other registrations of the same names, newest last; null unless the process has a shared runtime. */
-let copies: { readonly replaces: boolean; types: ValueType[] } | null = null;
+/**
+ * All registrations, newest last; null unless the process has a shared runtime. Each bundle then registers its own copy of a class.
+ * Instances of all copies are encoded, and `sharedRuntime` puts the copy that its workflows use into `valueTypes`, for decoding.
+ */
+let copies: readonly ValueType[] | null = null;
 const COPIES_MAX = 1000;
 
-/**
- * From now on a name that is registered again stands for another bundle's copy of its class, and instances of all copies are encoded.
- * Decoding makes the copy that the workflows use: the newest if `replaces`, otherwise the first.
- */
-export function acceptTypeCopies(replaces: boolean): void {
-  copies = { replaces, types: copies?.types ?? [] };
+/** Returns all registrations so far, and treats later ones of a known name as copies. */
+export function typeCopies(): readonly ValueType[] {
+  return (copies ??= [...valueTypes.values()]);
 }
 
 /** Registers a type under its name. */
 export function addType(type: ValueType): void {
-  const known = valueTypes.get(type.name);
-  if (known && copies)
-    copies.types = [...copies.types, copies.replaces ? known : type].slice(-COPIES_MAX);
-  if (!known || copies?.replaces !== false) valueTypes.set(type.name, type);
+  copies &&= [...copies, type].slice(-COPIES_MAX);
+  if (copies === null || !valueTypes.has(type.name)) valueTypes.set(type.name, type);
 }
 
 /** Returns the first registered type of which an object is an instance. */
@@ -79,7 +77,7 @@ export function findType(value: object): ValueType | undefined {
     prototype === null || prototype === Object.prototype || prototype === Array.prototype;
   if (isPlain) return undefined;
   for (const type of valueTypes.values()) if (type.is(value)) return type;
-  return copies?.types.find((type) => type.is(value));
+  return copies?.findLast((type) => type.is(value));
 }
 
 /** Rebuilds an instance. @throws {TypeNotRegisteredError}, or {TypeError} if `decode` fails. */

@@ -154,6 +154,18 @@ export class Registry {
     return this.#byName.get(name)?.get(version);
   }
 
+  /**
+   * Returns the registered definition for a caller that passes `definition`. Another bundle's copy keeps its own schemas, because they may
+   * test for that bundle's classes.
+   */
+  forCaller(definition: Pick<AnyWorkflow, "name" | "version">): RegisteredWorkflow | undefined {
+    const registered = this.get(definition.name, definition.version);
+    const own = definitionDetails(definition);
+    if (registered === undefined || own === undefined || !this.#copies.has(own.fn))
+      return registered;
+    return { ...registered, input: own.input, signals: own.signals };
+  }
+
   /** Warns, once for each version, if a start passes a definition with another function than the registered one. */
   checkSame(definition: AnyWorkflow, registered: RegisteredWorkflow): void {
     const fn = definitionDetails(definition)?.fn;
