@@ -3,7 +3,7 @@
  *
  * Invariant: once all sends have returned, at most one run of a chat is open and not cancelled.
  */
-import { createHash, randomUUID } from "node:crypto";
+import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type { UIMessage } from "ai";
 import type { WorkflowClient } from "../api/client.ts";
@@ -15,6 +15,7 @@ import {
   type ChatStore,
   type ChatTurn,
   checkStore,
+  storable,
   ANSWER_STREAM as stream,
 } from "./conversation.ts";
 import { approvalResponse, uiResponse } from "./ui-response.ts";
@@ -61,7 +62,7 @@ export function getChat<W extends AnyWorkflow | string>(
   options: ChatOptions<W extends AnyWorkflow ? InputOf<W> : Record<string, unknown>>,
 ): Chat {
   const { store, input } = optionsObject("getChat options", options, { known: ["store", "input"] });
-  const chatId = input?.chatId as string;
+  const chatId = input?.chatId;
   assertWellFormed(chatId, "input.chatId");
   checkStore(store);
   return new StoredChat(client, workflow, { store, input: { ...input, chatId } });
@@ -90,17 +91,17 @@ class StoredChat implements Chat {
       const continued = await approvalResponse(await this.#current(), { stream, message });
       return continued ?? new Response(NOT_A_QUESTION, { status: 400 });
     }
+    const [run] = await this.#find({ messageId: message.id });
     const [stored, ...later] = await this.#from(message.id);
-    if (stored === undefined) return this.#ask(message);
+    if (stored === undefined) return this.#ask(message, run);
     if (trigger === "regenerate-message" || !isDeepStrictEqual(stored.parts, message.parts)) {
       await this.stop();
       // Read again, because the stopped run has stored its answer.
       for (const { id } of (await this.#from(message.id)).slice(1))
         await this.#store.delete(this.#input.chatId, id);
-      return this.#ask(message, randomUUID());
+      return this.#ask(message, run);
     }
     // The page has sent it again. Without a run, the server died before the start, or the run's retention has expired.
-    const [run] = await this.#find({ messageId: message.id });
     if (run !== undefined) return respond(run);
     return later.length === 0 ? this.#ask(message) : new Response(ANSWERED, { status: 409 });
   }
@@ -114,19 +115,22 @@ class StoredChat implements Chat {
     return respond(undefined);
   }
 
-  /** Stores a question and starts its run. Concurrent calls with the same question and `attempt` share the run. */
-  async #ask(question: UIMessage, attempt = ""): Promise<Response> {
+  /** Stores a question and starts its run. Concurrent calls with the same arguments share the run. */
+  async #ask(question: UIMessage, replaced?: WorkflowRun): Promise<Response> {
     const attributes = { chatId: this.#input.chatId, messageId: question.id };
-    const name = JSON.stringify([this.#workflowName, attributes, attempt]);
-    const workflowId = `turn-${createHash("sha256").update(name).digest("hex").slice(0, 24)}`;
-    await cancel(await this.#find({}, "running"), workflowId);
+    const name = JSON.stringify([this.#workflowName, attributes]);
+    const hash = createHash("sha256").update(name).digest("hex").slice(0, 24);
+    const workflowId = `turn-${hash}-${attemptOf(replaced) + 1}`;
+    const earlier = await this.#find({}, "running");
+    await cancel(earlier, [workflowId]);
     await this.#store.save(attributes.chatId, question);
     const input = { ...this.#input, ...attributes };
     const options = { workflowId, attributes, ifClosed: "startNew" } as const;
     const run = await this.#client.startWorkflow(this.#workflow as string, input, options);
     // Another question may have started meanwhile. The list is read first, so that none of its runs is newer than the one that stays.
     const open = await this.#find({}, "running");
-    if (open.length > 1) await cancel(open, (await this.#current())?.workflowId);
+    const stopped = earlier.map((one) => one.workflowId).filter((id) => id !== workflowId);
+    if (open.length > 1) await cancel(open, [...stopped, (await this.#current())?.workflowId]);
     return respond(run);
   }
 
@@ -151,8 +155,15 @@ class StoredChat implements Chat {
       status,
       attributes,
     });
-    return page.runs.map(({ workflowId }) => this.#client.getRun(workflowId));
+    // Start times can be equal, so they do not tell which attempt is the newest.
+    const runs = page.runs.toSorted((one, other) => attemptOf(other) - attemptOf(one));
+    return runs.map(({ workflowId }) => this.#client.getRun(workflowId));
   }
+}
+
+/** Returns how often the question of a run has been asked, with which its workflow id ends; 0 without a run. */
+function attemptOf(run?: { readonly workflowId: string }): number {
+  return Number(/^turn-\w+-(\d+)$/.exec(run?.workflowId ?? "")?.[1] ?? 0);
 }
 
 async function respond(run: WorkflowRun | undefined): Promise<Response> {
@@ -160,21 +171,21 @@ async function respond(run: WorkflowRun | undefined): Promise<Response> {
 }
 
 /** Cancels runs, and gives each time to store its answer ahead of the next question. */
-async function cancel(runs: readonly WorkflowRun[], exceptId?: string): Promise<void> {
+async function cancel(runs: readonly WorkflowRun[], exceptIds: unknown[] = []): Promise<void> {
   const stop = async (run: WorkflowRun): Promise<void> => {
     await run.cancel();
     // A blocked run stays open, and must not delay every later question.
     const { waitingFor } = await run.describe();
     if (waitingFor !== "blocked") await run.waitForCompletion({ timeout: "5s" }).catch(() => {});
   };
-  await Promise.all(runs.filter(({ workflowId }) => workflowId !== exceptId).map(stop));
+  await Promise.all(runs.filter(({ workflowId }) => !exceptIds.includes(workflowId)).map(stop));
 }
 
 /** Returns a posted message, or what is wrong with it. A stored one that the SDK cannot convert would fail every later turn of its chat. */
 async function checked(posted: unknown): Promise<UIMessage | string> {
   const { safeValidateUIMessages } = await import("ai");
   if (!(await safeValidateUIMessages({ messages: [posted] })).success) return NOT_A_QUESTION;
-  const message = posted as UIMessage;
+  const message = storable(posted as UIMessage);
   if (message.role === "user" && message.id.length > ID_LENGTH_MAX)
     return `Expected a message id of at most ${ID_LENGTH_MAX} characters, got ${message.id.length}.`;
   const isWhole = message.parts.every((part) => part.type !== "file" || URL.canParse(part.url));

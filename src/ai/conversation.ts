@@ -52,6 +52,15 @@ export function checkStore(store: unknown): asserts store is ChatStore {
     assertFunction(Object(store)[name], `store.${name}`);
 }
 
+/** Replaces null characters and halves of surrogate pairs, as in text that was cut. PostgreSQL's `jsonb` refuses a message with either. */
+export function storable(message: UIMessage): UIMessage {
+  const replace = (_key: string, value: unknown): unknown =>
+    typeof value === "string"
+      ? value.replace(/\p{Surrogate}/gu, "\ufffd").replaceAll("\0", "\ufffd")
+      : value;
+  return JSON.parse(JSON.stringify(message, replace)) as UIMessage;
+}
+
 /** Returns the prompt with the conversation, up to the turn's question, instead of the placeholder. */
 export async function withConversation(
   prompt: ModelCall["prompt"],

@@ -15,6 +15,7 @@ import {
   type ChatTurn,
   checkStore,
   PLACEHOLDER,
+  storable,
   turns,
 } from "./conversation.ts";
 import { durableModel, type ModelOptions } from "./model.ts";
@@ -201,7 +202,7 @@ class RunAi implements DurableAi {
       await this.saveMessage({ stream }, async (message) => {
         // A late answer must not bring back a conversation that was deleted.
         const stored = await store.load(chatId);
-        if (stored.some(({ id }) => id === messageId)) await store.save(chatId, message);
+        if (stored.some(({ id }) => id === messageId)) await store.save(chatId, storable(message));
       });
     }
   };

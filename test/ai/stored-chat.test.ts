@@ -20,7 +20,7 @@ async function* endless() {
   await new Promise(() => {});
 }
 
-async function open(sdk, { convert = undefined, model = undefined } = {}) {
+async function open(sdk, { convert, model } = {}) {
   const rows = new Map<string, UIMessage>();
   const store = {
     load: async () => structuredClone([...rows.values()]),
@@ -181,6 +181,34 @@ test("of five questions at once all are stored, and only the last stays open", a
   );
 });
 
+test("two requests at once to answer again store one answer", async () => {
+  const { post, chat, stored } = await open(sdk);
+  await post(question("1"));
+  const again = async () =>
+    (await chat.send({ messages: [question("1")], trigger: "regenerate-message" })).text();
+  const [first, second] = await Promise.all([again(), again()]);
+  expect([first, stored()]).toEqual([second, ["hello", "Hello there."]]);
+});
+
+test("a page resumes the newest of twelve answers to one question", async () => {
+  const { chat } = await open(sdk);
+  for (let attempt = 0; attempt < 12; attempt += 1) {
+    const answer = await (
+      await chat.send({ messages: [question("1")], trigger: "regenerate-message" })
+    ).text();
+    expect(await (await chat.resume()).text()).toBe(answer);
+  }
+});
+
+test("half an emoji and a null character, which jsonb refuses, are stored as replacement characters", async () => {
+  const { post, script, stored } = await open(sdk);
+  script.mockReturnValue({ text: `\\u0000 🍵${"🍵".slice(0, 1)}` });
+  await post(question("1", "a\0b"));
+  await post(question("1", "a\0b"));
+  expect(stored()).toEqual(["a\ufffdb", "\\u0000 🍵\ufffd"]);
+  expect(script).toHaveBeenCalledOnce();
+});
+
 test("a blocked answer does not hold up the next question", async () => {
   const { page, runtime, code } = await open(sdk);
   await page.sendMessage({ text: "refund" });
@@ -193,8 +221,9 @@ test("a fork answers its own question, not a later one", async () => {
   const { post, script, runs } = await open(sdk);
   script.mockRejectedValueOnce(new NonRetryableError("down"));
   await post(question("1"));
+  const [failed] = await runs();
   await post(question("2"));
-  await (await (await runs())[1].fork()).waitForCompletion();
+  await (await failed.fork()).waitForCompletion();
   expect(script.mock.calls.map(([{ prompt }]) => prompt.length)).toEqual([2, 3, 2]);
 });
 
