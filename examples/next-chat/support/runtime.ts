@@ -1,0 +1,18 @@
+import { sharedRuntime } from "raftwork";
+import { getChat } from "raftwork/ai";
+import { loadConfig } from "raftwork/config";
+import { support } from "./agent";
+import { store } from "./store";
+
+export const getRuntime = sharedRuntime(async () => ({
+  dataDir: "./data/raftwork",
+  ...(await loadConfig()), // RAFTWORK_* variables, as for a cluster
+  workflows: [support],
+  closeOn: ["SIGTERM", "SIGINT"],
+}));
+
+/** Returns a chat of a customer. The customer is part of its id, so nobody else can reach it. */
+export async function chatOf(customer: string, id: string) {
+  const input = { customer, chatId: `${customer}/${id}` };
+  return getChat(await getRuntime(), support, { store, input });
+}
