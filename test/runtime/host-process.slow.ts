@@ -142,20 +142,20 @@ test("a run is not suspected when its process is stopped at a breakpoint", async
   expect(await start(source("1m")).ended).toMatchObject({ code: 0, stdout: "done\n" });
 });
 
-test("the guide's recipe for reloading runs the new code, and a stale runtime warns once", async () => {
+test("the guide's recipe for reloading runs the new code, and a start with a foreign definition warns once", async () => {
   const programs = programsOf("docs/guide/in-your-application.md");
-  const recipe = programs.find(({ code }) => code.includes("shared.opening"))?.code ?? "";
+  const recipe = programs.find(({ code }) => code.includes("sharedRuntime("))?.code ?? "";
   const compilerOptions = { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ES2022 };
   const { outputText } = ts.transpileModule(recipe, { compilerOptions });
   await writeFile(join(directory, "old.mjs"), outputText);
   await writeFile(join(directory, "new.mjs"), outputText.replace("hello", "hi"));
-  const { stdout, stderr } = await start(`
+  const { stdout, stderr } = await start(`${IMPORT}
     const old = await import("./old.mjs");
-    console.log(await old.runtime.runWorkflow(old.greet));
-    const { runtime, greet } = await import("./new.mjs");
-    console.log(await runtime.runWorkflow(greet));
-    await runtime.runWorkflow(old.greet);
-    await runtime.runWorkflow(old.greet);
+    await import("./new.mjs");
+    const runtime = await old.getRuntime();
+    const foreign = defineWorkflow({ name: "greet", version: 1 }, async () => "other");
+    await runtime.runWorkflow(foreign);
+    await runtime.runWorkflow(foreign);
     await runtime.close();`).ended;
   expect(stdout).toBe("hello\nhi\n");
   expect(stderr.match(/another definition than the registered one/g)).toHaveLength(1);
