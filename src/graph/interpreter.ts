@@ -747,7 +747,7 @@ export class Interpreter {
       item.error = null;
       if (children !== item.children) item.children = children;
       this.#noteDeadLetters();
-      if (this.#support.isInPause && this.#support.rules.defersHeldRetries) {
+      if (this.#support.isInPause && this.#support.rules.defersPausedRetries) {
         // Messages that the pause has deferred may discard this node. So it waits for a timer, whose event comes after theirs.
         item.state = "delayed";
         item.until = this.#ctx.now() + 1;

@@ -319,9 +319,9 @@ export function waitingQueueEntry(run: Pick<ActiveRun, "pending">): QueueEntry |
 
 /**
  * Returns the seq after which a run's events are deferred: its function must not consume them while the run is paused, or is a fork that
- * waits in a queue. Null for any other run. This is unrelated to a held cluster.
+ * waits in a queue. Null for any other run.
  */
-export function heldAt(run: ActiveRun): number | null {
+export function deferredAfter(run: ActiveRun): number | null {
   const isWaitingFork = run.is("queuedFork") && waitingQueueEntry(run) !== undefined;
   return isWaitingFork ? run.suspendedThrough : run.pauseSeq;
 }

@@ -53,7 +53,7 @@ function lacksVerdict({ status, flags, cancelRequested }: Ended): boolean {
  * True if a run was cut short and has no verdict yet, so that ids of unhandled messages may still be taken. False once its deletion has
  * begun.
  */
-export function mayHoldUnhandled(run: RunView): boolean {
+export function needsVerdict(run: RunView): boolean {
   return run.firstSeq === 0 && lacksVerdict(run);
 }
 
@@ -79,7 +79,7 @@ export function applyUnhandled(
   changes: BatchChanges,
 ): CommandResult {
   const run = findRun(changes, workflowId, runNumber);
-  if (!run || Buffer.compare(run.runId, runId) !== 0 || !mayHoldUnhandled(run)) return REPEATED;
+  if (!run || Buffer.compare(run.runId, runId) !== 0 || !needsVerdict(run)) return REPEATED;
   indexDueVerdict(run, run, false, changes);
   const start = copyOf(recordsOf(run, changes)(0)).command;
   // The message of a start is event 1. The leader includes seq 0 in the ranges if the function was never called.

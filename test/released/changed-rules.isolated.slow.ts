@@ -45,7 +45,7 @@ const SEEDS: Partial<Record<keyof ReplayRules, readonly [number | null, number]>
   keepsEarlierShields: [2018, 2018],
   acceptsLongDurations: [2029, 2029],
   keepsRetriedKeys: [2025, 2025],
-  defersHeldRetries: [2019, 2019],
+  defersPausedRetries: [2019, 2019],
 };
 
 const PROGRAMS = COMMITS.map((commit) =>

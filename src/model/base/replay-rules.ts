@@ -85,7 +85,7 @@ const RULE_VERSIONS = {
   /** A retried dead letter keeps the idempotency keys of effects that may stand, and is undone once. */
   keepsRetriedKeys: 3,
   /** A graph node that is retried during a pause starts after the deferred messages, which may discard it. */
-  defersHeldRetries: 3,
+  defersPausedRetries: 3,
   /** A graph node whose result is invalid or cannot be stored is still compensated, because it has had its effect. */
   undoesRefusedResults: 3,
 

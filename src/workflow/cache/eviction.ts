@@ -15,7 +15,7 @@
 
 import { hasUnadopted } from "../../machine/adoption.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
-import { heldAt } from "../../machine/queues.ts";
+import { deferredAfter } from "../../machine/queues.ts";
 import { ChurnSet } from "../../util/churn-map.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { Operation } from "../execution/operation.ts";
@@ -194,11 +194,11 @@ export class Eviction {
 
 /**
  * True if the state says that a run is suspended: its function has no event to consume after the one at which it was suspended. The
- * deferred events of a paused run or a queued fork, those after `heldAt`, do not count.
+ * deferred events of a paused run or a queued fork, those after `deferredAfter`, do not count.
  */
 export function isRecordedAsSuspended(run: ActiveRun): boolean {
   const { suspendedThrough } = run;
-  return suspendedThrough !== null && suspendedThrough >= (heldAt(run) ?? run.lastSeq);
+  return suspendedThrough !== null && suspendedThrough >= (deferredAfter(run) ?? run.lastSeq);
 }
 
 interface AnchorOptions {

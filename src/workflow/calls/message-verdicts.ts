@@ -18,7 +18,7 @@ import {
 } from "../../errors/index.ts";
 import type { RunEndedEffect } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
-import { mayHoldUnhandled } from "../../machine/unhandled.ts";
+import { needsVerdict } from "../../machine/unhandled.ts";
 import { LEVELS } from "../../model/base/levels.ts";
 import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import { encodeCommand } from "../../model/commands/command.ts";
@@ -68,7 +68,7 @@ export class MessageVerdicts {
   isDue(run: RunView): boolean {
     const { applyLoop, proposals } = this.#parts;
     const mayPropose = applyLoop.term !== null && proposals.knownLevel >= LEVELS.unhandledMessages;
-    return mayPropose && mayHoldUnhandled(run);
+    return mayPropose && needsVerdict(run);
   }
 
   /** Called on the leader when a run has ended. Starts deciding its verdict, if it was cut short and may have messages. */

@@ -320,7 +320,7 @@ export class RunCleanUp extends CleanUp {
    */
   admits(operation: Operation): boolean {
     const { work } = operation;
-    if (work.type === "verdict" || WORK_KINDS[work.type].isMarker) return true;
+    if (work.type === "decision" || WORK_KINDS[work.type].isMarker) return true;
     if (work.type === "assign" && work.requestId !== undefined) return true;
     return work.type === "assign" && work.outlivesCancel === true
       ? this.isShielding || operation.scope.cancelledBy !== null

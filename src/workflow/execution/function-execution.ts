@@ -251,7 +251,7 @@ export class FunctionExecution {
   }
 
   /** Called when the leader's validation of an update has been consumed. Signals that were buffered meanwhile may then go to their waits. */
-  verdictConsumed(): void {
+  decisionConsumed(): void {
     void takeBuffered(this.#executor);
   }
 

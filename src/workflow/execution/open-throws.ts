@@ -16,7 +16,7 @@
  */
 import { CancelledError } from "../../errors/index.ts";
 import { isUnadopted } from "../../machine/adoption.ts";
-import { heldAt } from "../../machine/queues.ts";
+import { deferredAfter } from "../../machine/queues.ts";
 import { compensatedSaga } from "../../model/base/operation-key.ts";
 import { isInstance } from "../../model/failure.ts";
 import type { RunExecutor } from "./executor.ts";
@@ -58,8 +58,10 @@ export class OpenThrows {
    */
   get isUndecided(): boolean {
     const { consumedThrough, run } = this.#executor;
-    // The function of a paused run or a queued fork consumes no event after `heldAt`.
-    return this.all.size + this.handled.size > 0 && consumedThrough < (heldAt(run) ?? run.lastSeq);
+    // The function of a paused run or a queued fork consumes no event after `deferredAfter`.
+    return (
+      this.all.size + this.handled.size > 0 && consumedThrough < (deferredAfter(run) ?? run.lastSeq)
+    );
   }
 
   /**

@@ -185,9 +185,9 @@ export type OperationWork =
   | { readonly type: "loggedMarker" }
   /**
    * Records a decision of the leader that other nodes might make differently, such as the validation of an update. `decide` is called
-   * between two turns. Unrelated to the verdict on unhandled messages.
+   * between two turns.
    */
-  | { readonly type: "verdict"; readonly decide: () => Outcome }
+  | { readonly type: "decision"; readonly decide: () => Outcome }
   | AttributesWork
   | SendWork
   /** A child that has been started: its end settles the operation. */

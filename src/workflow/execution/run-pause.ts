@@ -6,7 +6,7 @@
  * function creates, so contexts cannot see it (context/context-host.ts).
  */
 
-import { heldAt } from "../../machine/queues.ts";
+import { deferredAfter } from "../../machine/queues.ts";
 import { invariant } from "../../util/assert.ts";
 import type { RunExecutor } from "./executor.ts";
 
@@ -34,7 +34,7 @@ export class RunPause implements ReplaySafePause {
 
   /** True if the function has reached the event at which the run is paused, or at which a fork waits in a queue. Later events stay queued. */
   get defersEvents(): boolean {
-    const seq = heldAt(this.#executor.run);
+    const seq = deferredAfter(this.#executor.run);
     return seq !== null && this.#executor.consumedThrough >= seq;
   }
 

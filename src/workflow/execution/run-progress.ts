@@ -8,7 +8,7 @@
  * the suspension: it is neither an event nor a timer, so nothing else would recover the run after a crash.
  */
 import type { ActiveRun } from "../../machine/effects.ts";
-import { heldAt } from "../../machine/queues.ts";
+import { deferredAfter } from "../../machine/queues.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { invariant } from "../../util/assert.ts";
 
@@ -67,7 +67,10 @@ export class RunProgress {
   /** A run from the replicated state, which no leader has executed beyond `executedThrough`. */
   static existing(run: ActiveRun, executedThrough: number): RunProgress {
     // The function of a paused run has not seen the events after the pause.
-    return new RunProgress(executedThrough, Math.min(executedThrough, heldAt(run) ?? run.lastSeq));
+    return new RunProgress(
+      executedThrough,
+      Math.min(executedThrough, deferredAfter(run) ?? run.lastSeq),
+    );
   }
 
   /**
@@ -218,7 +221,7 @@ export class RunProgress {
   /** This node has become the leader. */
   elected(run: ActiveRun): void {
     const isCached = !this.isEvicted && this.#state !== "hydrating";
-    this.#maybeDispatchedThrough = heldAt(run) ?? run.lastSeq;
+    this.#maybeDispatchedThrough = deferredAfter(run) ?? run.lastSeq;
     this.dispatchedThrough = this.#inheritedThrough = this.#maybeDispatchedThrough;
     this.#heldSince = null;
     this.#hasEarlierTasks = false;

@@ -4,7 +4,7 @@
  * their own names, but only to handlers.
  *
  * An update that was accepted before its handler was registered has not been validated. The leader runs the validator when that update is
- * next, and commits the result. In this file, "verdict" means that result. Later messages wait for it, to stay in order.
+ * next, and commits the result. In this file, "decision" means that result. Later messages wait for it, to stay in order.
  *
  * Invariant: a name has a handler or pending waits, not both.
  *
@@ -45,9 +45,9 @@ export interface ReceivedSignal extends EventPosition {
   readonly payload: Uint8Array;
   /** Updates only: the id under which the result is stored for the caller. */
   readonly requestId?: Uint8Array | undefined;
-  /** True for an update that was accepted before its handler was registered, and so still needs a verdict. */
+  /** True for an update that was accepted before its handler was registered, and so still needs a decision. */
   readonly isUnvalidated?: boolean | undefined;
-  /** The validator's error, if the verdict was a refusal. The update then fails without a call of the user's handler. */
+  /** The validator's error, if the decision was a refusal. The update then fails without a call of the user's handler. */
   readonly refusal?: unknown;
 }
 
@@ -75,8 +75,8 @@ export interface SignalsOwner {
   isCutOff?(scope: Scope): boolean;
   /** True if no further exclusive handler may start, because the run fails or continues as new. */
   defersExclusive?(isOfEndedScope?: boolean): boolean;
-  /** Called after a verdict, so that the signals that were buffered behind the update go to their waits. */
-  verdictConsumed?(): void;
+  /** Called after a decision, so that the signals that were buffered behind the update go to their waits. */
+  decisionConsumed?(): void;
   handlerStarted(): void;
   handlerEnded(): void;
   /** Called when a handler throws. `scope` is that of the call, and shows whether the handler was cancelled. */
@@ -115,12 +115,12 @@ export class Signals {
   hasLocked = false;
   /** Seqs of the messages whose handlers were cancelled before they could act, and which therefore count as unhandled; null if none. */
   cancelledCalls: number[] | null = null;
-  /** Seq of the exclusive update that has left the buffer but waits for its verdict, or null. It is unhandled if the run ends meanwhile. */
+  /** Seq of the exclusive update that has left the buffer but waits for its decision, or null. It is unhandled if the run ends meanwhile. */
   validating: number | null = null;
   /** True while `takeBuffered` (context/waits.ts) passes buffered signals to waits, so that no second such loop starts. */
   isTaking = false;
   /** The pending validation of an update; null if there is none. Later messages wait for it. */
-  verdict: Operation | null = null;
+  decision: Operation | null = null;
 
   constructor(owner: SignalsOwner) {
     this.#owner = owner;
@@ -154,7 +154,7 @@ export class Signals {
     const box = this.#box(name);
     const received = { name, payload, ...place, ...this.#count(box) };
     if (this.#deliverToHandler(box, received)) return null;
-    const wait = this.verdict === null ? nextWait(box) : undefined;
+    const wait = this.decision === null ? nextWait(box) : undefined;
     if (wait === undefined) box.buffered.push(copyForBuffer(received));
     return wait ?? null;
   }
@@ -244,7 +244,7 @@ export class Signals {
   /** Removes and returns the oldest buffered signal that has a wait, and that wait. Null if there is none, or an earlier update comes first. */
   takeOldest(): { readonly wait: Operation; readonly signal: ReceivedSignal } | null {
     const box = this.#oldest(({ waits }) => waits.some(isAwaited));
-    const update = this.verdict === null ? undefined : this.#firstBuffered()?.buffered[0];
+    const update = this.decision === null ? undefined : this.#firstBuffered()?.buffered[0];
     const signal = box?.buffered[0];
     if (box === undefined || signal === undefined || signal.place > (update?.place ?? Infinity))
       return null;
@@ -366,7 +366,7 @@ export class Signals {
     }
     this.#boxes.clear();
     this.#handlers = 0;
-    this.verdict = null;
+    this.decision = null;
   }
 
   get #drains(): boolean {
@@ -438,8 +438,8 @@ export class Signals {
       this.#deliverInOrder();
       return true;
     }
-    // Do not overtake earlier messages, which a newly registered handler is about to receive, or which wait for a verdict.
-    if (box.buffered.length > 0 || this.verdict !== null)
+    // Do not overtake earlier messages, which a newly registered handler is about to receive, or which wait for a decision.
+    if (box.buffered.length > 0 || this.decision !== null)
       box.buffered.push(copyForBuffer(received));
     else this.#start(box, handler, received);
     return true;
@@ -455,30 +455,30 @@ export class Signals {
 
   /** Passes the buffered messages to their handlers, up to an update that must be validated first. */
   #deliverInOrder(): void {
-    while (this.verdict === null) {
+    while (this.decision === null) {
       const box = this.#firstBuffered();
       const first = box?.buffered[0];
       if (box === undefined || first === undefined) return;
-      const verdict =
+      const decision =
         first.isUnvalidated === true ? box.handler?.validateLater?.(first) : undefined;
-      if (verdict === undefined) this.#deliverNext(box);
-      else void this.#awaitVerdict(box, first, verdict);
+      if (decision === undefined) this.#deliverNext(box);
+      else void this.#awaitDecision(box, first, decision);
     }
   }
 
   /**
-   * Waits for the verdict on an update, then resumes delivery. The wait counts as a running handler, so that the run cannot end meanwhile.
+   * Waits for the decision on an update, then resumes delivery. The wait counts as a running handler, so that the run cannot end meanwhile.
    */
-  async #awaitVerdict(box: Mailbox, update: ReceivedSignal, verdict: Operation): Promise<void> {
-    invariant(this.verdict === null, "two updates wait for their validators at the same time");
-    this.verdict = verdict;
+  async #awaitDecision(box: Mailbox, update: ReceivedSignal, decision: Operation): Promise<void> {
+    invariant(this.decision === null, "two updates wait for their validators at the same time");
+    this.decision = decision;
     this.#running += 1;
     this.#owner.handlerStarted();
-    box.buffered[0] = { ...update, isUnvalidated: false, refusal: await verdict.promise };
-    this.verdict = null;
+    box.buffered[0] = { ...update, isUnvalidated: false, refusal: await decision.promise };
+    this.decision = null;
     this.#running -= 1;
     this.#deliverInOrder();
-    this.#owner.verdictConsumed?.();
+    this.#owner.decisionConsumed?.();
     this.#owner.handlerEnded();
   }
 

@@ -42,7 +42,7 @@ export const WORK_KINDS: Readonly<Record<OperationWork["type"], WorkKind>> = {
   send: kind(["Sent", "Checkpoint"], "hasTask", "hasEffect", "isMissed"),
   assign: kind(["Checkpoint", "UpdateCompleted"], "hasTask", "isMissed"),
   attributes: kind(["AttributesSet"], "hasTask"),
-  verdict: kind(["Checkpoint"], "hasTask"),
+  decision: kind(["Checkpoint"], "hasTask"),
   // A durable promise with a timeout is a timer too, which is why a PromiseSettled may settle one.
   timer: kind(["TimerFired", "PromiseSettled"], "hasTask", "isWaiting"),
   wait: kind(["PromiseSettled"], "isWaiting"),

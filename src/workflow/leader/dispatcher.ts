@@ -16,7 +16,7 @@
 import { CancelledError, NotLeaderError, RunClosedError } from "../../errors/index.ts";
 import type { ActiveRun, PendingOperation, RunEndedEffect } from "../../machine/effects.ts";
 import { isSettledPromise } from "../../machine/operations.ts";
-import { heldAt, type Queues } from "../../machine/queues.ts";
+import { deferredAfter, type Queues } from "../../machine/queues.ts";
 import { LEVELS } from "../../model/base/levels.ts";
 import { type HistoryLimits } from "../../model/base/limits.ts";
 import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
@@ -562,7 +562,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   #due(timer: Timer): void {
     // No timer fires while the run defers its events. None is lost: apply reports a paused run's timers again when it resumes, and a queued
     // fork retries its steps when it is admitted.
-    if (heldAt(timer.run) !== null) return;
+    if (deferredAfter(timer.run) !== null) return;
     // A row with `place` is a queued run's entry. Its start delay ends with an Admit command, and apply would refuse a TimerFired.
     if (timer.operation.place !== undefined) return;
     const slot = this.#slotOf(timer);
@@ -661,7 +661,7 @@ function createTask(slot: RunSlot, operation: Operation, term: number, owner: Ta
     case "marker":
     case "markerRecord":
     case "loggedMarker":
-    case "verdict":
+    case "decision":
     case "wait":
     case "child":
       return new ProposalTask(options);

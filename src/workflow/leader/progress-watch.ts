@@ -13,7 +13,7 @@
  */
 import type { Stall } from "../../api/cluster.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
-import { heldAt } from "../../machine/queues.ts";
+import { deferredAfter } from "../../machine/queues.ts";
 import type { Dispatcher, DispatcherOptions } from "./dispatcher.ts";
 import type { RunSlot } from "./run-slot.ts";
 
@@ -197,7 +197,12 @@ export class ProgressWatch {
     const now = this.#options.log.machineTimeNow();
     for (const run of gate.isClusterHeld ? [] : runs) {
       for (const { key, deadline, attempt, place } of run.pendingOperations()) {
-        if (deadline === null || deadline > now || place !== undefined || heldAt(run) !== null)
+        if (
+          deadline === null ||
+          deadline > now ||
+          place !== undefined ||
+          deferredAfter(run) !== null
+        )
           continue;
         // A due retry (`attempt > 0`) of a run with a slot may be waiting for capacity, so the loop over the slots judges it instead.
         if (attempt === 0 || this.#slots.get(run) === undefined)

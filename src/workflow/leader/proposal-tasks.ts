@@ -116,7 +116,7 @@ export class ProposalTask extends SimpleTask implements ProposalOwner {
           ? ({ type: "Checkpoint", ...ref, key, outcome } as const)
           : ({ type: "UpdateCompleted", ...ref, key, outcome, requestId } as const);
       this.owner.propose(command, this, this);
-    } else if (work.type === "verdict" || work.type === "markerRecord") {
+    } else if (work.type === "decision" || work.type === "markerRecord") {
       this.owner.propose({ type: "Checkpoint", ...ref, key, outcome: work.decide() }, this, this);
     } else if (work.type === "loggedMarker") {
       const payload = encodePayload(!isInOldBranch(this.slot, key), {

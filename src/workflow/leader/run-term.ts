@@ -58,5 +58,5 @@ export function pendingDecisions(executor: RunExecutor): Iterable<Operation> | n
   }
   return patches?.hasUnrecorded === true
     ? patches.unrecorded
-    : signals.verdict && [signals.verdict];
+    : signals.decision && [signals.decision];
 }

@@ -188,7 +188,7 @@ export class GraphSupport {
     const { operations, events } = this.#executor;
     const [name, scope] = ["raftwork:result", operations.root.unbound()];
     const key = `${countedAs("condition", name)}#0`;
-    const work = { type: "verdict", decide } as const;
+    const work = { type: "decision", decide } as const;
     return this.#executor.create({ key, name, scope, work, calledAt: events.now }).promise;
   }
 

@@ -150,7 +150,7 @@ export function startChild(
     const match = children.withInput(base, inputHash ?? "", isNamed);
     return { type: "value", payload: encodePayload(match, { field, limitBytes: Infinity }) };
   };
-  const check = { name: "raftwork:child", work: { type: "verdict", decide } } as const;
+  const check = { name: "raftwork:child", work: { type: "decision", decide } } as const;
   return calls
     .create(countedAs("condition", check.name), check)
     .promise.then((match) => resume(children.claimMatch(base, match as string | null, isNamed)));

@@ -106,7 +106,7 @@ export function answerQuery(
     executor.call.ending?.type === "RunContinueAsNew" || executor.continuation.isBehind;
   if (waits && follow && isStale) return QUERY_NEXT_RUN;
   // While the leader validates an update, later messages stay buffered, and an answer would miss them.
-  if (waits && executor.signals.verdict !== null) return QUERY_NEXT_RUN;
+  if (waits && executor.signals.decision !== null) return QUERY_NEXT_RUN;
   const handler = executor.queries.get(name);
   if (handler === undefined) {
     if (waits && isOpeningVariables(executor)) return QUERY_NEXT_RUN;

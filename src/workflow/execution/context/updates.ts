@@ -4,7 +4,7 @@
  *
  * Invariant: a validator never runs in a replay. Usually it runs before the update is proposed. That is too early if the function has not
  * been called yet, or if the handler is exclusive, so that its calls run one at a time. The leader then runs the validator when the update
- * is next, and commits the result, which this file calls the verdict.
+ * is next, and commits the result, which this file calls the decision.
  */
 
 import { optionsObject } from "../../../api/options.ts";
@@ -98,22 +98,22 @@ function handlerOf(
   name: string,
   { validate, handle, isExclusive }: UpdateHandling,
 ): SignalHandler {
-  const verdict =
-    validate && ((received: ReceivedSignal) => verdictOn(executor, received, validate));
+  const decision =
+    validate && ((received: ReceivedSignal) => decisionOn(executor, received, validate));
   return {
     scope,
     validate,
     isExclusive,
-    validateLater: isExclusive ? undefined : verdict,
+    validateLater: isExclusive ? undefined : decision,
     handle: async (inner: Scope, payload: Uint8Array, received: ReceivedSignal) => {
       const { signals } = executor;
       const { fork } = executor.call;
       const key = inner.path.slice(0, -1);
       const input = await executor.decode(() => decodePayload(payload, inputOf(name)));
       let { refusal } = received;
-      if (isExclusive && verdict !== undefined) {
+      if (isExclusive && decision !== undefined) {
         signals.validating = received.seq;
-        refusal = await verdict(received).promise;
+        refusal = await decision(received).promise;
         signals.validating = null;
       }
       const { outcome, thrown } = await outcomeOf(executor, { name, scope }, async () => {
@@ -132,7 +132,7 @@ function handlerOf(
 }
 
 /** Creates the operation by which the leader validates an update. It resolves with the validator's error, or with undefined. */
-function verdictOn(
+function decisionOn(
   executor: ContextHost,
   { name, payload: input }: ReceivedSignal,
   validate: (input: unknown) => unknown,
@@ -146,7 +146,7 @@ function verdictOn(
     } catch (error) {
       refusal = errorOf(failureOf(error));
     }
-    const { payload } = encodeChecked(refusal, { field: VERDICT, limitBytes: Infinity });
+    const { payload } = encodeChecked(refusal, { field: DECISION, limitBytes: Infinity });
     return { type: "value", payload };
   };
   const { root } = executor.operations;
@@ -155,7 +155,7 @@ function verdictOn(
     key: `${base}#${root.countShielded(base)}`,
     name,
     scope: root.unbound(),
-    work: { type: "verdict", decide },
+    work: { type: "decision", decide },
     calledAt: executor.events.now,
   });
 }
@@ -230,7 +230,7 @@ async function answer(
  * Runs the validator of an update before it is proposed. The run must be between two turns. Returns QUERY_NEXT_RUN if the caller must ask
  * again, and otherwise one of these, encoded:
  * - true: the validator has accepted the update.
- * - false: there is no validator, or the handler is exclusive and gets a verdict later.
+ * - false: there is no validator, or the handler is exclusive and gets a decision later.
  * - "early": the function has not been called, so its validator is not known yet.
  *
  * With `isChecked`, a schema has produced the input, so the result is a pair of that answer and the input.
@@ -244,7 +244,7 @@ export function validateUpdate(
   isChecked: boolean,
 ): Uint8Array {
   const { workflowId } = executor.run;
-  if (executor.continuation.defers || executor.signals.verdict !== null) return QUERY_NEXT_RUN;
+  if (executor.continuation.defers || executor.signals.decision !== null) return QUERY_NEXT_RUN;
   // The function has ended, so its validator would check stale state.
   if (executor.call.ending !== null || executor.call.isCleaningUp) {
     const call = `update ${JSON.stringify(name)}`;
@@ -258,7 +258,7 @@ export function validateUpdate(
     if (isForNext || isOpeningVariables(executor)) return QUERY_NEXT_RUN;
     throw handlerNotFound(executor, name);
   }
-  // An exclusive update gets its verdict later, after the calls ahead of it. If there are none, validate it here too, so that a refused
+  // An exclusive update gets its decision later, after the calls ahead of it. If there are none, validate it here too, so that a refused
   // update is never written to the log.
   const isExclusive = handler?.isExclusive === true;
   const isBehind = isExclusive && (executor.signals.isLocked || executor.pause.defersEvents);
@@ -278,11 +278,13 @@ export function validateUpdate(
   const { isCalled, rules } = executor.call;
   const found =
     !isCalled && rules.validatesEarlyUpdates ? "early" : validate !== undefined && !isExclusive;
-  return encodeChecked(isChecked ? [found, input] : found, { field: VERDICT, limitBytes: Infinity })
-    .payload;
+  return encodeChecked(isChecked ? [found, input] : found, {
+    field: DECISION,
+    limitBytes: Infinity,
+  }).payload;
 }
 
-const VERDICT = "the answer of a validator";
+const DECISION = "the answer of a validator";
 
 const BEHIND_UPDATE =
   "the run is paused, and this update cannot be validated until an earlier pending update has been handled";
