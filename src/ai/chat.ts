@@ -44,7 +44,7 @@ export interface Chat {
 const ID_LENGTH_MAX = 100;
 const NOT_A_QUESTION =
   "Expected the last of `messages` to be a user's message, or to decide an approval.";
-const ANSWERED = "The message has been answered.";
+const ANSWERED = "The message has been answered. Regenerate its answer, or reload the page.";
 
 /**
  * Returns a handle on a chat, whose workflow calls `ai.answer`. Works with a runtime and with a client.
@@ -102,7 +102,8 @@ class StoredChat implements Chat {
       return this.#ask(message, run);
     }
     // The page has sent it again. Without a run, the server died before the start, or the run's retention has expired.
-    if (run !== undefined) return respond(run);
+    // After later questions it may also be an edit without a change. The refusal tells the page that they are still there.
+    if (run !== undefined && later.every(({ role }) => role !== "user")) return respond(run);
     return later.length === 0 ? this.#ask(message) : new Response(ANSWERED, { status: 409 });
   }
 

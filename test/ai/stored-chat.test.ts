@@ -152,12 +152,13 @@ const [sdk] = SDKS;
 test("a question that is posted again is answered once, and deletes nothing", async () => {
   const { post, script, stored, runs } = await open(sdk);
   const [first, second] = await Promise.all([post(question("1")), post(question("1"))]);
-  await post(question("2"));
   expect([second, await post(question("1"))]).toEqual([first, first]);
+  await post(question("2"));
+  expect(await post(question("1"))).toContain("has been answered");
   expect(script).toHaveBeenCalledTimes(2);
   // As after the retention of the runs.
   for (const run of await runs()) await run.delete();
-  await post(question("1"));
+  await post(question("2"));
   expect(stored()).toHaveLength(4);
 });
 
