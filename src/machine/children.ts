@@ -178,8 +178,8 @@ export function cancelledWith(parentId: string): string {
 }
 
 /**
- * True if the reason of a Cancel or Terminate is one of the two texts above, so that the parent ended the child and not an operator. A fork
- * restarts only such children. The texts are stored in histories, so they must not change.
+ * True if the reason of a Cancel or Terminate is one of the two texts above, so that the parent ended the child and not an operator.
+ * Adoption restarts only such children. The texts are stored in histories, so they must not change.
  */
 export function isReasonOfParent(reason: string): boolean {
   return /^(?:its parent .+ has ended|cancelled with .+)$/su.test(reason);

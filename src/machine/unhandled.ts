@@ -5,7 +5,7 @@
  * Only the workflow function knows which messages it has handled, and a later replay would show what the code of that day does. So the
  * leader decides once (workflow/calls/message-verdicts.ts), and apply stores only the first such *verdict*. It arrives:
  * - in the RunFail, if the function or a handler failed;
- * - in a RunUnhandled just after any other end. Until then the run is in the index `verdict/`, where the next leader finds it;
+ * - in a RunUnhandled just after any other end. Under replay rules 4 the index `verdict/` lists the run until then, for the next leader;
  * - for a run that an earlier release ended, in a RunUnhandled before the leader proposes a message whose id that run has taken.
  *
  * The request id of an unhandled message is *freed*, so that the sender's repeat is not dropped as a duplicate. A run that failed or timed

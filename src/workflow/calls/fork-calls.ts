@@ -321,7 +321,7 @@ async function prepareFork(
   );
   const answeredBefore = answeredUpdates(run, { start, events }, parts);
   const checks = start.forkedFrom?.inherited?.checks;
-  // The planner takes a dismissal to mean that failed compensations may have been done by hand. Runs of older replay rules never owe
+  // The planner takes a dismissal to mean that failed compensations may have been done by hand. Runs of older replay rules never owe failed
   // compensations, so their dismissal does not mean that.
   const dismissedAt = rulesOf(start.rules).recordsCalls ? run.dismissedAt : undefined;
   const source = {
@@ -436,7 +436,7 @@ function forkAt(
   if (knownLevel < LEVELS.forkRelatives) command = { ...command, relatives: undefined };
   if (knownLevel < LEVELS.forkKeys) command = withoutKeyLists(command);
   const { kept, openChildren = [] } = command;
-  // Copied and kept events replay only under the source's rules, so only a fork without any gets the newest rules.
+  // Copied events and kept outcomes replay only under the source's rules, so only a fork without any gets the newest rules.
   const start = isFresh ? { ...command.start, rules: rulesAt(knownLevel) } : command.start;
   const forkedFrom = { ...start.forkedFrom, keepsIds: true };
   // The fork's run-time checks compare its calls with the source's. If the source's rules did not record calls, the checks rest on guesses.

@@ -288,10 +288,10 @@ function keptEvents(
 
 /**
  * Finds the updates that the source's cancellation ended. Their callers have been answered, so the fork must not carry them out after all.
- * The exception is a failed handler that has had an effect, which must finish its work.
+ * A failed handler that has had an effect is not stopped, though: if the fork gets its update, it finishes its work.
  * - `cancelled`: the requests of those that failed. The fork leaves them out if they came after the fork point.
  * - `answers`: the answers that the fork keeps, which stops their handlers. Each says whether its update is copied or comes later.
- * - `refusals`: the validators' refusals. Callers have received those too, so the fork must not validate these updates again.
+ * - `refusals`: the validators' refusals before the cancellation. Callers have received those too, so the fork must not validate again.
  */
 function droppedUpdates(
   { events, answeredBefore }: ForkSource,
@@ -307,7 +307,7 @@ function droppedUpdates(
   const begun = new Set(acting.flatMap(({ key }) => pathsAround(key)));
   const copied = new Set(events.slice(0, place).map(({ request }) => request));
   // A kept answer stops its handler at once. So it is not kept for a handler that must still reach kept outcomes: those from before the
-  // cancellation, or those in a shielded scope, which was never cancelled.
+  // cancellation, or any if the handler was registered in an inner scope, which may be shielded and so never cancelled.
   const isAhead = ({ seq, key }: EventSummary): boolean =>
     seq < cancelSeq || key.search(IN_UPDATE) > 0;
   const kept = events.slice(place).filter((event) => keeps(event) && isAhead(event));
@@ -417,8 +417,8 @@ function resumption(source: ForkSource, choices: Choices): Resumption {
 
 /**
  * Returns the seqs of the later failures that the function has recovered from, and of their compensations. Retrying those would do the work
- * twice. A failure counts as recovered if a successful step follows it, such as another way to pay, in a scope that does not contain
- * `cause`. A step whose name also follows `cause` does not count: it did not save the run there, so it is taken for error handling.
+ * twice. A failure counts as recovered if a successful step follows it, such as another way to pay, and the two share a scope that does not
+ * contain `cause`. A step whose name also follows `cause` does not count: it did not save the run there, so it is taken for error handling.
  */
 function handledElsewhere(events: readonly EventSummary[], cause: number): Set<number> {
   const causes = new Set([events[cause]?.key, ...(events.at(-1)?.failedBy ?? [])]);

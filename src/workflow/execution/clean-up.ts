@@ -252,7 +252,10 @@ export class RunCleanUp extends CleanUp {
   readonly shields: Set<Scope> = new Set();
   /** The first error of a saga that could not be undone, and that no code could catch. It fails the run, so that it is not lost. */
   failure: SagaFailedError | null = null;
-  /** The newest pending assignment to a variable. Assignments are committed in order, so waiting for this one waits for all. */
+  /**
+   * The newest pending assignment to a variable. Waiting for it stands for waiting for all, because assignments are proposed in order.
+   * Caveat: it can overtake an earlier one whose proposal has to wait (leader/proposals.ts), and a saga may then compensate too early.
+   */
   lastAssignment: Operation | null = null;
   /** The open calls of `ctx.saga`, by scope. Unlike `sagas`, this is filled under replay rules 0 and 1 too, and omits the saga of a graph. */
   openSagas: Map<Scope, SagaRun> | null = null;
@@ -283,7 +286,7 @@ export class RunCleanUp extends CleanUp {
     this.failure ??= error;
   }
 
-  /** Resolves when the assignments made so far are committed. Returns null if none is pending. */
+  /** Resolves when the present `lastAssignment` is committed. Returns null if there is none. */
   assigned(): Promise<void> | null {
     const last = this.lastAssignment;
     if (last === null) return null;

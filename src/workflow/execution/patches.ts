@@ -178,8 +178,8 @@ export class Patches {
     const { key, name } = marker;
     const recorded = this.#recordAhead(key);
     if (recorded !== undefined) return this.#resolve(marker, recorded);
-    // `head` is another marker's record, which is no sign of the old branch: the leader records the answers of a turn in order, so this
-    // marker's record may still follow.
+    // `head` is another marker's record, which is no sign of the old branch: the leader proposes the answers of a turn one after another,
+    // so this marker's record may still follow.
     if (isRecord && !this.#open.has(headKey)) return false;
     const decided = this.#decide(key);
     if (decided === null) return head !== undefined && this.#resolve(marker, false);

@@ -63,8 +63,8 @@ export class BusyTimes {
   }
 
   /**
-   * Returns where a step's next attempt should run. A step without an average is sometimes given to the leader whatever its load, because a
-   * loaded leader would otherwise never measure it.
+   * Returns where a step's next attempt should run. A step without an average is sometimes given to the leader even if other workers are
+   * less busy, because a loaded leader would otherwise never measure it.
    */
   prefer({ name }: MeasuredStep): "any" | "leader" | "others" {
     const averageMs = this.#averagesMs.get(name);

@@ -8,9 +8,9 @@
  * A *decision* is the leader's answer to a marker, or the result of an update's validator. It is committed before the run's other
  * operations are dispatched, because the next leader might decide otherwise.
  *
- * While the cluster is held (model/commands/hold.ts), steps and calls to other runs get no task, no timer fires, and no function ends its
- * run. Assignments and the results of updates are still proposed: a program may await `runtime.schedule()` before it serves the request
- * that ends the hold.
+ * While the cluster is held (model/commands/hold.ts), steps and calls to other runs get no task, no timer fires, and no function but a
+ * schedule's ends its run. Assignments and the results of updates are still proposed: a program may await `runtime.schedule()` before it
+ * serves the request that ends the hold.
  */
 
 import { CancelledError, NotLeaderError, RunClosedError } from "../../errors/index.ts";

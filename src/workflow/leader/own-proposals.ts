@@ -22,7 +22,7 @@ interface OwnProposalsOptions {
 /**
  * Proposes the commands that runs issue themselves (operations, timers, ends) in the leader's term.
  *
- * Invariant: no such command takes a history over its limits. The run fails instead.
+ * Invariant: no such command takes a history over its limits, not counting waiting messages (`#fitsBesideBacklog`). The run fails instead.
  */
 export class OwnProposals {
   readonly #proposals: Proposals;

@@ -4,6 +4,9 @@
  * A command cannot enter the log while the log has no capacity, or while some member does not support its command level. (A removed replica
  * counts as long as it votes.) In both cases the engine's own proposals wait, at most until the term ends, and clients' calls are refused
  * at once. Large commands also wait for their turn in `LargeProposals`.
+ *
+ * The log's limit on bytes applies only to calls; for the engine, it lacks capacity during a transfer of leadership. A proposal that waits
+ * for capacity or for a level can be overtaken by later ones, so two commands of a run may commit out of order.
  */
 import { APPLIED } from "../../machine/batch-changes.ts";
 import type { CommandResult } from "../../machine/effects.ts";

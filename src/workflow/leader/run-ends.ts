@@ -8,7 +8,8 @@
  * 3. Apply ignores the end ("notReached"), and marks the run as *closing*: it accepts no further messages.
  * 4. The function consumes the message, its handler runs, and the end is proposed again.
  *
- * A continuation is not repeated in this way, because it carries such a message over to the next run.
+ * A continuation is not repeated in this way, because it carries such a message over to the next run. Nor is a final ending
+ * (`chooseEnding`), such as a signal handler's failure: it has no `allSeen`, and leaves the message unhandled.
  */
 
 import { createHash } from "node:crypto";

@@ -40,7 +40,8 @@ export function whenExhausted(
   // In a handler, a "park" that comes only from the defaults is ignored, because the run's later messages could wait behind the step.
   if (!settings.hasOwnExhaustion && handlersAround(operation.scope) > 0) return "fail";
   // The run is paused instead if some member cannot park steps, or if the run's replay rules are older than 3, which shows in the missing
-  // `facts`. Under those rules a failed saga may not notify its steps, so a parked step would not end.
+  // `facts`. That test covers rules 0 and 1, under which a failed saga waits for its steps without stopping them, so a parked step would
+  // delay the compensations until an operator acts.
   return knownLevel >= LEVELS.parkedSteps && operation.facts !== undefined ? "park" : "pause";
 }
 

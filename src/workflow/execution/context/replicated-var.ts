@@ -68,7 +68,7 @@ interface Decoded {
 export class VariableCell<T> implements ReplicatedVar<T> {
   readonly #name: string;
   readonly #options: VariableOptions;
-  /** The committed parts, in the order of their calls. The order of events may differ: a leader under load can commit a later one first. */
+  /** The committed parts, in the order of their calls. Their events may be in another order (leader/proposals.ts). */
   readonly #consumed: Part[] = [];
   readonly #pending = new Set<Part>();
   /** Cache of `#parts()`: the committed parts combined with the pending ones. Null when it must be computed again. */
