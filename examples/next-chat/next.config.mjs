@@ -1,8 +1,11 @@
 export default {
   // Raftwork loads a native library and worker threads, which a bundle cannot contain.
   serverExternalPackages: ["raftwork"],
-  // Stored errors are matched by the names of their classes, which must be the same in every build.
-  experimental: { serverMinification: false },
-  turbopack: { root: import.meta.dirname },
-  agentRules: false,
+  experimental: {
+    // Stored errors are matched by the names of their classes, which must be the same in every build.
+    serverMinification: false,
+    agentUpgrade: false,
+  },
+  agentRules: false, // with `agentUpgrade`: `next dev` writes no AGENTS.md
+  turbopack: { root: import.meta.dirname }, // not the clone around this folder
 };
