@@ -38,7 +38,7 @@ function openRegistries(): Map<Registry, string> {
   return (holder[OPEN_KEY] ??= new Map());
 }
 
-/** Definitions by name and version. */
+/** A run uses the version that it started with, so several versions of a name can be registered. */
 export class Registry {
   readonly #byName = new Map<string, Map<number, RegisteredWorkflow>>();
   readonly #queues = new Map<string, NamedQueue>();
@@ -144,12 +144,10 @@ export class Registry {
     return this.#queues.get(queue)?.limits;
   }
 
-  /** Returns the names of the queues that the registered definitions use. */
   queueNames(): Iterable<string> {
     return this.#queues.keys();
   }
 
-  /** The definition of this name and version. */
   get(name: string, version: number): RegisteredWorkflow | undefined {
     return this.#byName.get(name)?.get(version);
   }
