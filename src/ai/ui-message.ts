@@ -191,7 +191,9 @@ export async function readMessage(
   let message = structuredClone(options.message);
   const builder = new MessageChunks(message.parts.length > 0);
   await builder.readRequests(run, options.stream);
-  const chunks = await builder.read(run.stream(options.stream, { follow: false }));
+  const chunks = withoutUnfinishedIds(
+    await builder.read(run.stream(options.stream, { follow: false })),
+  );
   const over = builder.open().filter(({ chunk }) => options.isOver(String(chunk["toolName"])));
   const stream = new ReadableStream({
     start(controller) {
@@ -203,6 +205,19 @@ export async function readMessage(
   for await (message of readUIMessageStream({ message, stream, terminateOnError: true }));
   for (const part of message.parts) if ("text" in part) part.state = "done";
   return asJson(message, message) as UIMessage;
+}
+
+/**
+ * Removes the provider's metadata from a last response that was cut off. Later prompts would refer to its items by id, and OpenAI refuses
+ * those that it has not stored.
+ */
+function withoutUnfinishedIds(chunks: readonly UiChunk[]): UiChunk[] {
+  const finished = chunks.findLastIndex(({ type }) => type === "finish-step");
+  return chunks.map((chunk, at) =>
+    at > finished && /^(text|reasoning|tool-input)-/.test(chunk.type)
+      ? { ...chunk, providerMetadata: undefined }
+      : chunk,
+  );
 }
 
 /**

@@ -210,6 +210,26 @@ test("half an emoji and a null character, which jsonb refuses, are stored as rep
   expect(script).toHaveBeenCalledOnce();
 });
 
+test("later prompts refer to no item of a stopped response, which its provider has not stored", async () => {
+  const script = vi.fn(support);
+  const inner = scriptedModel(script);
+  const doStream = async (call) => {
+    const providerMetadata = { openai: { itemId: `item-${script.mock.calls.length}` } };
+    const transform = (part, controller) => controller.enqueue({ ...part, providerMetadata });
+    return {
+      stream: (await inner.doStream(call)).stream.pipeThrough(new TransformStream({ transform })),
+    };
+  };
+  const { page, chat } = await open(sdk, { model: { ...inner, doStream } });
+  await page.sendMessage({ text: "refund" });
+  script.mockReturnValueOnce({ text: endless() });
+  await Promise.all([page.decide(true), page.shows("Tea").then(() => chat.stop())]);
+  await page.sendMessage({ text: "hello" });
+  const prompt = JSON.stringify(script.mock.lastCall[0].prompt);
+  expect(prompt).toMatch(/item-0.*Tea/);
+  expect(prompt).not.toContain("item-1");
+});
+
 test("a blocked answer does not hold up the next question", async () => {
   const { page, runtime, code } = await open(sdk);
   await page.sendMessage({ text: "refund" });
