@@ -179,9 +179,12 @@ describe.each(["dev", "start"])("npm run %s", (script) => {
     const { page, ask, click, shows, load } = await visit(server.url);
     await ask("What is your return policy?", WHOLE_POLICY);
     await ask("My teapot leaks. Can I get a refund?", "Approve");
+    // Under `next dev` an open page reloads itself after a restart, which would abort this load.
+    const address = page.url();
+    await page.goto("about:blank");
     await server.stop();
     await server.start();
-    await load();
+    await load(address);
     await shows("Approve");
     if (process.env["UPDATE"] && script === "start")
       await page.screenshot({
@@ -199,7 +202,7 @@ describe.each(["dev", "start"])("npm run %s", (script) => {
     const edited = agentCode
       .replace("z.number() }", "z.number(), fee: z.number().default(2) }")
       .replace("Refunded $", "Paid back $")
-      .replace(/ {2}},\n\);\n$/, 'return "edited";\n$&console.log("the edit is loaded");\n');
+      .replace(/}\);\n$/, 'return "edited";\n$&console.log("the edit is loaded");\n');
     await project.write({ "support/agent.ts": edited });
     if (script === "start") {
       await server.stop("SIGTERM", "npm");
