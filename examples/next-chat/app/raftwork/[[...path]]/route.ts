@@ -7,7 +7,7 @@ const auth =
   process.env.NODE_ENV === "development"
     ? { authenticate: () => ({ name: "developer", role: "admin" as const }) }
     : { tokensFile: "tokens.yaml" };
-let server: RaftworkServer | undefined;
+let server: RaftworkServer; // set at the first request
 
 async function dashboard(request: Request) {
   if (auth.tokensFile && !existsSync("tokens.yaml"))
