@@ -197,12 +197,12 @@ export class PostgresLog implements ReplicatedLog {
     if (this.#isClosed) return;
     if (this.#term === 0) return this.#drop([ticket], "notLeader");
     if (term !== this.#term) return this.#drop([ticket], "staleTerm");
-    if (!this.hasCapacity(source)) return this.#drop([ticket], "overloaded");
+    if (!this.#hasCapacity(source)) return this.#drop([ticket], "overloaded");
     this.#proposals.push(proposal);
     this.#transfers.wake();
   }
 
-  hasCapacity(source: ProposalSource): boolean {
+  #hasCapacity(source: ProposalSource): boolean {
     const { inFlightBytesMax } = this.#parts.limits;
     return source === "engine" || this.inFlightBytes < inFlightBytesMax * OUTSIDE_SHARE;
   }

@@ -63,10 +63,14 @@ export class ProposalQueue {
 
   /** Removes all waiting proposals and returns their tickets. */
   dropWaiting(): number[] {
-    const tickets = this.#waiting.map(({ ticket }) => ticket);
-    for (const proposal of this.#waiting) this.#inFlightBytes -= cost(proposal);
-    this.#waiting = [];
-    return tickets;
+    return this.#drop(this.#waiting.splice(0));
+  }
+
+  /** Removes the waiting proposals that are not the engine's, and returns their tickets. */
+  dropCalls(): number[] {
+    const calls = this.#waiting.filter(({ source }) => source !== "engine");
+    this.#waiting = this.#waiting.filter(({ source }) => source === "engine");
+    return this.#drop(calls);
   }
 
   /**
@@ -166,6 +170,11 @@ export class ProposalQueue {
     this.#placed.delete(entry.index);
     this.#inFlightBytes -= mine.bytes;
     return { tickets: mine.tickets, lost: mine.term !== entry.term };
+  }
+
+  #drop(proposals: readonly Proposal[]): number[] {
+    for (const proposal of proposals) this.#inFlightBytes -= cost(proposal);
+    return proposals.map(({ ticket }) => ticket);
   }
 }
 

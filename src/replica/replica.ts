@@ -146,12 +146,12 @@ export class Replica implements ReplicatedLog {
     if (proposal.term !== this.#leadership.term || this.#leadership.term === 0) {
       return this.#drop([proposal.ticket], this.#leadership.term === 0 ? "notLeader" : "staleTerm");
     }
-    if (!this.hasCapacity(proposal.source)) return this.#drop([proposal.ticket], "overloaded");
+    if (!this.#hasCapacity(proposal.source)) return this.#drop([proposal.ticket], "overloaded");
     this.#proposals.push(proposal);
     this.#options.host.proposed(this);
   }
 
-  hasCapacity(source: ProposalSource): boolean {
+  #hasCapacity(source: ProposalSource): boolean {
     if (source === "engine") return true;
     const limit = this.#options.limits.inFlightBytesMax * OUTSIDE_SHARE;
     return this.#proposals.inFlightBytes < limit;
@@ -349,12 +349,14 @@ export class Replica implements ReplicatedLog {
   /** Packs the waiting proposals into entries and appends them. */
   #append(node: RawNode): void {
     if (!this.#proposals.hasWaiting) return;
+    // The core takes no entries during a transfer. The engine's commands keep waiting, so that they are still in order if it fails.
+    if (node.isTransferring) return this.#drop(this.#proposals.dropCalls(), "transferring");
     const datas = this.#proposals.pack({
       machineTime: this.#clock.now(),
       term: this.#leadership.term,
     });
     if (node.proposeEntries(datas) !== "ok") {
-      this.#drop(this.#proposals.refuse(), "transferring");
+      this.#drop(this.#proposals.refuse(), "notLeader");
       return;
     }
     while (node.hasReady()) this.#handle(node, node.ready());

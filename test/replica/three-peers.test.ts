@@ -241,6 +241,33 @@ describe.each([11, 12, 13])("three peers (SEED=%d)", (seed) => {
     expect(old.log.inFlightBytes).toBe(0);
   });
 
+  test.each(["fails", "succeeds"])(
+    "the engine's commands wait in order for a transfer of leadership that %s, and calls are refused",
+    async (outcome) => {
+      const cluster = new Cluster(seed);
+      const { scheduler } = cluster;
+      for (const id of [1, 2, 3]) await cluster.start(id);
+      const leader = await cluster.leader();
+      const replica = leader.host.replica(GROUP);
+      const successor = (cluster.idOf(leader) % 3) + 1;
+      cluster.isLost = ({ type }) => outcome === "fails" && type === "timeoutNow";
+      replica.steer((node) => node.transferLeader(successor));
+      const first = leader.propose("first", { source: "engine" });
+      const call = leader.propose("call");
+      await scheduler.run({ until: () => leader.sink.dropped.length > 0 });
+      expect(leader.sink.dropped.splice(0)).toEqual([{ ticket: call, reason: "transferring" }]);
+      await scheduler.run({ until: () => replica.status()?.leadTransferee === 0 });
+      if (outcome === "fails") leader.propose("second", { source: "engine" });
+      await scheduler.run({ untilMs: scheduler.now() + 100 });
+      expect([texts(leader), leader.sink.dropped]).toEqual(
+        outcome === "fails"
+          ? [["first", "second"], []]
+          : [[], [{ ticket: first, reason: "notLeader" }]],
+      );
+      expect(leader.log.inFlightBytes).toBe(0);
+    },
+  );
+
   test("the response to a follower's read from before a crash does not answer a read made after it", async () => {
     const cluster = new Cluster(seed);
     for (const id of [1, 2, 3]) await cluster.start(id);

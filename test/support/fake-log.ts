@@ -13,7 +13,6 @@ import type {
   LogPosition,
   LogSink,
   Proposal,
-  ProposalSource,
   ReplicatedLog,
 } from "../../src/model/state/replicated-log.ts";
 import type { StateChanges } from "../../src/model/state/state-reader.ts";
@@ -59,7 +58,6 @@ export class FakeLog implements ReplicatedLog {
   commitsAtOnce = false;
   #unsaved: { appliedIndex: number; changes: StateChanges }[] = [];
   #applied: number;
-  room = true;
   /** Without a leader, reads fail with NoQuorumError after this time; null for a standalone node. */
   noQuorumAfterMs: number | null = null;
   /** False: the leader lease has expired. */
@@ -121,10 +119,6 @@ export class FakeLog implements ReplicatedLog {
       this.#commitAsked = false;
       if (this.commitsAtOnce && !this.closed) this.commit();
     });
-  }
-
-  hasCapacity(_source: ProposalSource): boolean {
-    return this.room;
   }
 
   machineTimeNow(): number {

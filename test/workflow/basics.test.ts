@@ -40,7 +40,7 @@ describe("basics", () => {
     expect(node.fatal).toEqual([]);
   });
 
-  test("a variable has the last assigned value, even if the log had no capacity for the previous assignment", async () => {
+  test("a variable has the last assigned value, even if the previous assignment commits after it", async () => {
     const workflow = defineWorkflow({ name: "overtaken", version: 1 }, async (ctx) => {
       const variable = await ctx.replicatedVar("v", 0);
       const first = variable.set(1);
@@ -57,12 +57,12 @@ describe("basics", () => {
     node.log.commit();
     await node.advance(1);
     expect(node.log.proposed).toHaveLength(1);
-    node.log.drop("overloaded");
     const sent = run.signal("go");
     await node.advance(1);
-    node.log.commit();
+    node.log.commit((_, at) => at > 0);
     await sent;
     await node.advance(1);
+    node.log.commit((_, at) => at > 0);
     node.log.commitsAtOnce = true;
     node.log.commit();
     expect(await node.wait(run.waitForCompletion(), 1000)).toBe(2);

@@ -197,10 +197,6 @@ export class StoreReplica implements ReplicatedLog {
 
   propose(): void {}
 
-  hasCapacity(): boolean {
-    return true;
-  }
-
   get inFlightBytes(): number {
     return 0;
   }

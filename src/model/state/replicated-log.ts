@@ -11,6 +11,7 @@
  * - A command is appended only in the term that it was proposed in; otherwise its ticket is reported in `dropped`. A ticket that is
  *   neither committed nor dropped when `lostLeadership` is delivered may still commit. Its command then appears in the stream like any
  *   other.
+ * - The engine's commands are appended in the order of their proposal. One is dropped only if its term has ended or the log closes.
  * - The host receives at most `windowBytes` that it has not acknowledged with `applied`; the rest waits in the log.
  */
 import type { StateChanges, StateReader } from "./state-reader.ts";
@@ -148,8 +149,6 @@ export interface ReplicatedLog {
    * An `outside` proposal above the in-flight limit is dropped with reason `overloaded`.
    */
   propose(proposal: Proposal): void;
-  /** Returns true if a proposal of this source would not be dropped for load. */
-  hasCapacity(source: ProposalSource): boolean;
   /** Bytes proposed and not yet committed or dropped. */
   readonly inFlightBytes: number;
   /**

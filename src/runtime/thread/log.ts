@@ -112,7 +112,7 @@ export class ThreadLog implements ReplicatedLog {
 
   propose(proposal: Proposal): void {
     if (this.#isClosed) return;
-    if (!this.hasCapacity(proposal.source)) return this.#drop(proposal.ticket, "overloaded");
+    if (!this.#hasCapacity(proposal.source)) return this.#drop(proposal.ticket, "overloaded");
     const bytes = proposal.command.length + COMMAND_OVERHEAD_BYTES;
     const isAlone = this.#inFlight.size === 0;
     this.#inFlight.set(proposal.ticket, bytes);
@@ -125,7 +125,7 @@ export class ThreadLog implements ReplicatedLog {
     else this.#scheduleSend();
   }
 
-  hasCapacity(source: ProposalSource): boolean {
+  #hasCapacity(source: ProposalSource): boolean {
     return source === "engine" || this.#inFlightBytes < this.#outsideBytesMax;
   }
 

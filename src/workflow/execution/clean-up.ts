@@ -252,10 +252,7 @@ export class RunCleanUp extends CleanUp {
   readonly shields: Set<Scope> = new Set();
   /** The first error of a saga that could not be undone, and that no code could catch. It fails the run, so that it is not lost. */
   failure: SagaFailedError | null = null;
-  /**
-   * The newest pending assignment to a variable. Waiting for it stands for waiting for all, because assignments are proposed in order.
-   * Caveat: it can overtake an earlier one whose proposal has to wait (leader/proposals.ts), and a saga may then compensate too early.
-   */
+  /** The newest pending assignment to a variable. Waiting for it stands for waiting for all, because assignments commit in order. */
   lastAssignment: Operation | null = null;
   /** The open calls of `ctx.saga`, by scope. Unlike `sagas`, this is filled under replay rules 0 and 1 too, and omits the saga of a graph. */
   openSagas: Map<Scope, SagaRun> | null = null;

@@ -13,7 +13,7 @@ import type { RunEndsOwner } from "./run-ends.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { refOf } from "./task.ts";
 
-/** Runs with a note in flight. A run's next note waits, because a congested log may reorder two proposals. */
+/** Runs with a note in flight. A run's next note waits, because it needs to know whether the state has one to remove. */
 const inFlight = new WeakSet<RunSlot>();
 
 /** Proposes the note, or its removal, if the graph has announced a change by setting `readDeadLetters`. */

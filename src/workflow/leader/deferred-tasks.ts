@@ -1,6 +1,6 @@
 /**
- * The queue of the steps that wait while the *gate* (step-gate.ts) is closed for the whole node: during a drain, while the log is
- * congested, or while the leader has no lease.
+ * The queue of the steps that wait while the *gate* (step-gate.ts) is closed for the whole node: during a drain, or while the leader
+ * has no lease.
  *
  * Invariant: deferred steps start in arrival order, and a new step queues after them. Each starts in a turn of its own run, so the queue
  * advances in *rounds*: all deferred steps request their turns, and the next round starts after the last of those turns. Turns run in the
@@ -113,9 +113,8 @@ export class DeferredTasks {
 
   #arm(): void {
     if (this.#timer !== null || this.#deferred.length === 0) return;
-    // Congestion and drains call `wake` when they end, so only the lease needs polling.
-    const wait = this.#nodeWait();
-    if (wait === "log" || wait === "draining") return;
+    // A drain calls `wake` when it ends, so only the lease needs polling.
+    if (this.#nodeWait() === "draining") return;
     this.#timer = this.#scheduler.setTimeout(() => {
       this.#timer = null;
       this.#startRound();

@@ -341,7 +341,6 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     this.failures.stop();
     this.gate.clear();
     this.workers.end();
-    this.#proposals.stop();
   }
 
   // ---- TaskOwner

@@ -143,8 +143,8 @@ const pendingChanges = new WeakMap<RunSlot, AttributesTask[]>();
 /**
  * Proposes one attribute change.
  *
- * Invariant: the changes of one run are committed in call order, so the last one wins. Each waits for the previous one, because a
- * congested log may reorder two proposals.
+ * Invariant: the changes of one run are committed in call order, so the last one wins. Each waits for the previous one, and is
+ * not proposed if it is abandoned meanwhile.
  */
 export class AttributesTask extends SimpleTask implements ProposalOwner {
   readonly #work: AttributesWork;

@@ -1,12 +1,11 @@
 /**
  * Tracks this node's proposals until their outcome is known. Each gets a *ticket*, a number by which the log reports that outcome.
  *
- * A command cannot enter the log while the log has no capacity, or while some member does not support its command level. (A removed replica
- * counts as long as it votes.) In both cases the engine's own proposals wait, at most until the term ends, and clients' calls are refused
- * at once. Large commands also wait for their turn in `LargeProposals`.
+ * A command cannot enter the log while some member does not support its command level. (A removed replica counts as long as it votes.)
+ * The engine's own proposals then wait, at most until the term ends, and clients' calls are refused at once. Large commands also wait for
+ * their turn in `LargeProposals`.
  *
- * The log's limit on bytes applies only to calls; for the engine, it lacks capacity during a transfer of leadership. A proposal that waits
- * for capacity or for a level can be overtaken by later ones, so two commands of a run may commit out of order.
+ * The commands of a run commit in the order of their proposal, except that one which waits for its level can be overtaken.
  */
 import { APPLIED } from "../../machine/batch-changes.ts";
 import type { CommandResult } from "../../machine/effects.ts";
@@ -20,7 +19,7 @@ import type {
   ProposalSource,
   ReplicatedLog,
 } from "../../model/state/replicated-log.ts";
-import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
+import type { Scheduler } from "../../util/scheduler.ts";
 import { TicketQueue } from "../../util/ticket-queue.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
 import { LARGE_BYTES, LargeProposals } from "./large-proposals.ts";
@@ -58,8 +57,6 @@ interface ProposalRequest {
   ticket: number;
 }
 
-/** Delay before retrying when the log had no capacity, in ms. */
-const RETRY_DELAY_MS = 5;
 const COMMITTED: ProposalOutcome = { type: "committed", result: APPLIED };
 const LOST: ProposalOutcome = { type: "lost" };
 const NO_TICKET = 0;
@@ -72,18 +69,14 @@ export class Proposals {
   readonly #requests = new TicketQueue<ProposalRequest>();
   readonly #levels: CommandLevels;
   readonly #newestLevel: number;
-  #waiting: ProposalRequest[] = [];
   /** Engine proposals that wait until all members support their commands. */
   #tooNew: ProposalRequest[] = [];
   #knownLevel = Infinity;
-  #timer: TimerHandle | null = null;
   readonly #times: GroupTimes | undefined;
   /** Ticket and start time of the proposal whose commit latency is being sampled. */
   #timed = NO_TICKET;
   #timedSince = 0;
   #isClosed = false;
-  /** Called when the last proposal that waited for capacity has been passed to the log, so that steps can start again. */
-  onCapacity: () => void = () => {};
   /** Number of this node's committed proposals. `ProgressWatch` and `BusyTimes` measure the engine's activity by it. */
   committedCount = 0;
 
@@ -112,14 +105,9 @@ export class Proposals {
     return this.#log.inFlightBytes + this.large.waitingBytes;
   }
 
-  /** True while engine proposals wait for capacity; no new work should start. */
-  get congested(): boolean {
-    return this.#waiting.length > 0;
-  }
-
-  /** True while a proposal is in the log without an outcome, or waits for capacity. If none commits meanwhile, the log has stalled. */
+  /** True while a proposal is in the log without an outcome. If none commits meanwhile, the log has stalled. */
   get hasUncommitted(): boolean {
-    return !this.#requests.isEmpty || this.congested;
+    return !this.#requests.isEmpty;
   }
 
   /** Sets the command level that all members support. If it has risen, retries the proposals that waited for it. */
@@ -176,28 +164,22 @@ export class Proposals {
     }
   }
 
-  /** Handles proposals that the log did not append. The engine's are retried if the reason is temporary; other owners are notified. */
+  /** Notifies the owners of proposals that the log did not append. */
   dropped(tickets: readonly number[], reason: DropReason): void {
-    const forLoad = reason === "overloaded" || reason === "transferring";
     for (const ticket of tickets) {
       const request = this.#requests.take(ticket);
       if (request === undefined) continue;
       if (ticket === this.#timed) this.#timed = NO_TICKET;
       if (request.command.length >= LARGE_BYTES) this.large.settled(request);
-      if (forLoad && request.source === "engine") this.#waiting.push(request);
-      else request.owner.proposalSettled({ type: "dropped", reason });
+      request.owner.proposalSettled({ type: "dropped", reason });
     }
-    this.#arm();
   }
 
   /** Called when the term ends. Reports all pending proposals as lost; they may still commit. */
   termEnded(): void {
-    const unsent = [...this.#waiting, ...this.large.takeAll(), ...this.#tooNew];
-    const requests = [...this.#requests.takeAll(), ...unsent];
-    this.#waiting = [];
+    const requests = [...this.#requests.takeAll(), ...this.large.takeAll(), ...this.#tooNew];
     this.#tooNew = [];
     this.#timed = NO_TICKET;
-    this.stop();
     for (const request of requests) request.owner.proposalSettled(LOST);
   }
 
@@ -207,40 +189,12 @@ export class Proposals {
     this.termEnded();
   }
 
-  /** Cancels the pending retry of the proposals that wait for capacity. */
-  stop(): void {
-    if (this.#timer !== null) this.#scheduler.clearTimeout(this.#timer);
-    this.#timer = null;
-  }
-
   #isTooNew(request: ProposalRequest): boolean {
     const knownLevel = this.#knownLevel;
     if (this.levelOf(request.command) <= knownLevel) return false;
     if (request.source === "engine") this.#tooNew.push(request);
     else settleLater(request.owner, { type: "tooNew", knownLevel });
     return true;
-  }
-
-  #arm(): void {
-    if (this.#timer !== null || this.#waiting.length === 0) return;
-    this.#timer = this.#scheduler.setTimeout(() => {
-      this.#timer = null;
-      this.#retry();
-    }, RETRY_DELAY_MS);
-  }
-
-  #retry(): void {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    let at = 0;
-    for (; at < waiting.length && this.#log.hasCapacity("engine"); at += 1) {
-      const { command, term, source, owner } = waiting[at] as ProposalRequest;
-      this.propose(command, term, source, owner);
-    }
-    // Proposals that were dropped again meanwhile go after those that have waited longer.
-    if (at < waiting.length) this.#waiting = [...waiting.slice(at), ...this.#waiting];
-    if (this.#waiting.length === 0) this.onCapacity();
-    this.#arm();
   }
 }
 

@@ -8,8 +8,8 @@
  *
  * A remote worker also asks `refusalOf` before it calls the function.
  *
- * Invariant: no step starts while results wait for capacity in the log, or after the leader lease has expired. During a drain, only an
- * attempt whose start is recorded does. Large results that wait delay only the steps of their own workflows.
+ * Invariant: no step starts after the leader lease has expired. During a drain, only an attempt whose start is recorded does. Large
+ * results that wait delay only the steps of their own workflows.
  */
 import type { StepWait } from "../../api/description.ts";
 import type { PendingOperation } from "../../machine/effects.ts";
@@ -48,7 +48,6 @@ export class StepGate {
     this.#workers = workers;
     this.#deferred = new DeferredTasks(options, () => this.#nodeWait(false));
     this.#suspects = new SuspectSteps(options);
-    options.proposals.onCapacity = this.#deferred.wake;
     options.proposals.large.onCapacity = () => {
       // The set is emptied first, because a task that has to wait again adds itself back.
       const tasks = [...this.#behindLarge];
@@ -160,7 +159,6 @@ export class StepGate {
 
   #nodeWait(isStartRecorded: boolean): StepWait | null {
     if (this.#drains > 0 && !isStartRecorded) return "draining";
-    if (this.#options.proposals.congested) return "log";
     // Without its lease, this leader may have been deposed without knowing it.
     return this.#options.log.hasLease() ? null : "lease";
   }

@@ -5,7 +5,6 @@ import type {
   LogPosition,
   LogSink,
   Proposal,
-  ProposalSource,
   ReplicatedLog,
 } from "../../../src/model/state/replicated-log.ts";
 import type { StateChanges, StateReader } from "../../../src/model/state/state-reader.ts";
@@ -56,10 +55,6 @@ export class LogTap implements ReplicatedLog {
 
   propose(proposal: Proposal): void {
     this.#log.propose(proposal);
-  }
-
-  hasCapacity(source: ProposalSource): boolean {
-    return this.#log.hasCapacity(source);
   }
 
   machineTimeNow(): number {

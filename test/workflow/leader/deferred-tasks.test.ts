@@ -26,13 +26,6 @@ class Line {
   #drains = 0;
 
   constructor() {
-    this.log.open({
-      onEvents: (events) => {
-        for (const event of events) {
-          if (event.type === "dropped") this.#proposals.dropped(event.tickets, event.reason);
-        }
-      },
-    });
     this.held = new StepGate(
       {
         log: this.log,
@@ -45,7 +38,7 @@ class Line {
   }
 
   get isOpen(): boolean {
-    return this.#drains === 0 && this.log.contact && !this.#proposals.congested;
+    return this.#drains === 0 && this.log.contact;
   }
 
   /** Adds a step, which starts if it may. */
@@ -86,14 +79,6 @@ class Line {
     this.held.endDrain();
   }
 
-  /** Makes the log congested. */
-  congest(): void {
-    this.log.room = false;
-    const owner = { proposalSettled: () => {} };
-    this.#proposals.propose(new Uint8Array(1), 1, "engine", owner);
-    this.log.drop("overloaded");
-  }
-
   /** Lets time pass, without turns. */
   async pass(ms = 20): Promise<void> {
     await this.scheduler.run({ untilMs: this.scheduler.now() + ms });
@@ -102,7 +87,6 @@ class Line {
   /** Lifts all holds and runs the remaining turns. */
   async finish(): Promise<void> {
     this.log.contact = true;
-    this.log.room = true;
     while (this.#drains > 0) this.endDrain();
     await this.pass();
     while (this.#turns.length > 0) {
@@ -164,18 +148,18 @@ describe("held steps", () => {
     expect(line.begun).toEqual([1, 2]);
   });
 
-  test("capacity that is gained and lost between turns does not change the order", async () => {
+  test("a lease that is gained and lost between turns does not change the order", async () => {
     const line = new Line();
-    line.congest();
+    line.log.contact = false;
     for (const step of [1, 2, 3]) line.come(step);
-    line.log.room = true;
+    line.log.contact = true;
     await line.pass();
     line.turn();
-    line.congest();
+    line.log.contact = false;
     line.come(4);
     line.turn();
     line.turn();
-    line.log.room = true;
+    line.log.contact = true;
     await line.pass();
     line.come(5);
     await line.finish();
@@ -241,7 +225,7 @@ describe("held steps", () => {
   test("steps start in arrival order under any sequence of holds and releases (fast-check)", async () => {
     const move = fc.constantFrom(
       ...(["come", "come", "come", "turn", "turn", "turn", "time", "time"] as const),
-      ...(["contact", "no contact", "drain", "go on", "congest", "room", "abandon"] as const),
+      ...(["contact", "no contact", "drain", "go on", "abandon"] as const),
     );
     await fc.assert(
       fc.asyncProperty(fc.array(move, { maxLength: 120 }), async (moves) => {
@@ -255,8 +239,6 @@ describe("held steps", () => {
           else if (one === "no contact") line.log.contact = false;
           else if (one === "drain") line.drain();
           else if (one === "go on") line.endDrain();
-          else if (one === "congest") line.congest();
-          else if (one === "room") line.log.room = true;
           else if (came > 0 && !line.begun.includes(came)) line.abandoned.add(came);
         }
         await line.finish();

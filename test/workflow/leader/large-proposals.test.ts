@@ -34,7 +34,7 @@ function setUp() {
   const commit = (): void => {
     for (const ticket of tickets.splice(0)) proposals.committed([ticket], [APPLIED]);
   };
-  return { scheduler, proposals, tickets, submitted, outcomes, propose, commit };
+  return { proposals, tickets, submitted, outcomes, propose, commit };
 }
 
 test("a small command passes the large ones of other runs, but not those of its own", () => {
@@ -64,12 +64,10 @@ test("those that wait when the term ends are lost, and take no capacity from the
   expect(proposals.inFlightBytes).toBe(0);
 });
 
-test("all are committed after a transfer of leadership has dropped one and failed", async () => {
-  const { scheduler, proposals, tickets, outcomes, propose, commit } = setUp();
-  propose("A1 B1");
+test("one that the log drops makes room for the next", () => {
+  const { proposals, tickets, outcomes, propose, commit } = setUp();
+  propose("A1 B1", "outside");
   proposals.dropped(tickets.splice(0), "transferring");
-  await scheduler.run();
   commit();
-  commit();
-  expect([...outcomes.values()].map(({ type }) => type)).toEqual(["committed", "committed"]);
+  expect([...outcomes.values()].map(({ type }) => type)).toEqual(["dropped", "committed"]);
 });

@@ -26,16 +26,6 @@ test("a proposal in flight when the group stops is reported as lost: it may stil
   expect(outcomes).toEqual([{ type: "lost" }]);
 });
 
-test("a proposal that waits for capacity when the group stops is lost, and is not proposed again", async () => {
-  const { log, proposals, propose } = setUp();
-  const outcomes = propose();
-  proposals.dropped([1], "overloaded");
-  const { length } = log.proposed;
-  proposals.close();
-  expect(outcomes).toEqual([{ type: "lost" }]);
-  expect(log.proposed).toHaveLength(length);
-});
-
 test("a proposal after the stop is dropped, and never appended", async () => {
   const { log, proposals, propose } = setUp();
   proposals.close();
