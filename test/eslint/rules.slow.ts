@@ -119,7 +119,15 @@ describe("the plugin in ESLint", () => {
 
   fullTest("reports nothing in large packages that do not use Raftwork", async () => {
     const linter = lintWith([{ ignores: ["!**/node_modules/"] }, raftwork.configs.recommended]);
-    const packages = ["ai/dist", "@grpc/grpc-js/build", "eslint/lib", "vitest/dist", "zod"];
+    const packages = [
+      "ai/dist",
+      "@grpc/grpc-js/build",
+      "eslint/lib",
+      "vitest/dist",
+      "zod",
+      "pino",
+      "fastify",
+    ];
     const results = await linter.lintFiles(packages.map((name) => `node_modules/${name}/**/*.js`));
     expect(results.length).toBeGreaterThan(1000);
     expect(results.flatMap(({ messages }) => messages)).toEqual([]);
