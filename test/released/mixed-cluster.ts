@@ -7,7 +7,9 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterInfo } from "raftwork";
-import { onTestFailed, onTestFinished } from "vitest";
+import { expect, onTestFailed, onTestFinished } from "vitest";
+import { REPLAY_RULES } from "../../src/model/base/replay-rules.ts";
+import { parseRecording } from "../../src/model/recorded-history.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 import { reservePorts } from "../support/ports.ts";
 import { buildRelease, readsCompressed, root } from "./releases.ts";
@@ -178,6 +180,21 @@ export class MixedCluster {
       await stage();
       await afterStage({ isMixed: this.nodesOf("released").length > 0 });
     }
+  }
+
+  /** Waits until new runs get the newest rules. The last node publishes its version shortly after it has connected. */
+  async upgraded(): Promise<void> {
+    const rulesOfNewRun = () => this.recordedRules("amber", `new-${this.#calls}`);
+    await expect.poll(rulesOfNewRun, { timeout: 60_000 }).toBe(REPLAY_RULES);
+  }
+
+  /** Runs a workflow at a node, and returns the version of the replay rules in its history. */
+  async recordedRules(nodeId: string, id: string): Promise<unknown> {
+    await this.callWithRetry(nodeId, "start", "rules", id);
+    await this.callWithRetry("amber", "run", id, "signal", "read", null, { signalId: "read" });
+    await this.callWithRetry("amber", "run", id, "waitForCompletion");
+    const [first] = parseRecording(await this.callWithRetry(nodeId, "recordHistory", id));
+    return first?.command.type === "RunStart" && first.command.rules;
   }
 
   /** Restarts a released node until another node leads; the oldest release has no call that transfers leadership. */

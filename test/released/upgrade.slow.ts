@@ -14,9 +14,7 @@ import type {
   WorkflowRuntime,
 } from "raftwork";
 import { expect, test } from "vitest";
-import { REPLAY_RULES } from "../../src/model/base/replay-rules.ts";
 import { COMMAND_LEVEL } from "../../src/model/commands/command-levels.ts";
-import { parseRecording } from "../../src/model/recorded-history.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 import { fullTest, IS_FULL } from "../support/suite.ts";
 import { MixedCluster, NODE_IDS } from "./mixed-cluster.ts";
@@ -245,14 +243,6 @@ fullTest(
   TIMEOUT_MS,
 );
 
-/** Starts a run at a node, and returns the version of the replay rules in its history. */
-async function recordedRules(cluster: MixedCluster, nodeId: string, id: string): Promise<unknown> {
-  await cluster.callWithRetry(nodeId, "start", "rules", id);
-  await rulesOf(cluster, id);
-  const [first] = parseRecording(await cluster.callWithRetry(nodeId, "recordHistory", id));
-  return first?.command.type === "RunStart" && first.command.rules;
-}
-
 /** At every node, uses an exclusive handler, metadata and a failure handler. `count` numbers the uses. */
 async function useEntities(cluster: MixedCluster, count: number): Promise<number> {
   for (const nodeId of NODE_IDS) await cluster.call(nodeId, "registerEntities");
@@ -306,15 +296,13 @@ test.each(inThisSuite(Object.keys(RELEASED_RULES)))(
       await transfers.progress(TRANSFERS);
       if (!isMixed) return;
       const [upgraded = ""] = cluster.nodesOf("current");
-      expect(await recordedRules(cluster, upgraded, `mixed-${parcels}`)).toBe(
+      expect(await cluster.recordedRules(upgraded, `mixed-${parcels}`)).toBe(
         RELEASED_RULES[commit],
       );
       await checkBackup(cluster);
     });
 
-    let started = 0;
-    const rulesOfNewRun = () => recordedRules(cluster, "amber", `new-${(started += 1)}`);
-    await expect.poll(rulesOfNewRun, POLL).toBe(REPLAY_RULES);
+    await cluster.upgraded();
     await expect
       .poll(() => refusalOfBackup(cluster, commit), POLL)
       .toContain(`its command level is ${COMMAND_LEVEL}`);

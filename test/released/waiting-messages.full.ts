@@ -23,6 +23,7 @@ test(
 
     const orders: string[] = [];
     await cluster.upgrade(async ({ isMixed }) => {
+      if (!isMixed) await cluster.upgraded();
       for (const nodeId of cluster.nodesOf("current")) {
         const id = `order-${orders.length}`;
         orders.push(id);
