@@ -357,6 +357,11 @@ export class WorkflowEngine implements ExecutorOwner {
     this.#dispatcher.giveUpSteps(reason);
   }
 
+  /** True if this node leads, and another node that has some of its attempts is draining. */
+  get hasClosingWorker(): boolean {
+    return this.#dispatcher.workers.hasClosingWorker;
+  }
+
   /**
    * Saves the latest heartbeats and the workers of the attempts in flight, so that the steps can continue after this node has stopped.
    * Resolves when they are committed or, on a worker, when the leader has them.

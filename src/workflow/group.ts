@@ -405,18 +405,22 @@ export class WorkflowGroup {
    * remaining attempts for the next leader instead. With `isFinal` this node is about to close, so it first gives up those that run here.
    */
   async drain(drainMs: number, isFinal = false): Promise<void> {
-    if (await this.#within(drainMs, (done) => this.#engine.drain(done))) return;
+    const drained = new Promise<void>((resolve) => this.#engine.drain(resolve));
+    if (await this.#within(drainMs, drained)) return;
     if (isFinal) this.#engine.giveUpSteps(new RuntimeClosedError());
-    await this.#within(SAVE_STEPS_MS, (resolve) => void this.#engine.saveSteps().then(resolve));
+    // Workers that close with their leader are about to give up their attempts too. No later leader would hear of that, and it would count
+    // those attempts as crashes.
+    const workers = isFinal && this.#engine.hasClosingWorker ? drained : null;
+    await this.#within(SAVE_STEPS_MS, Promise.all([this.#engine.saveSteps(), workers]));
   }
 
-  /** Resolves with false if `work` has not called back within `limitMs`. */
-  #within(limitMs: number, work: (done: () => void) => void): Promise<boolean> {
+  /** Resolves with false if `work` has not resolved within `limitMs`. */
+  #within(limitMs: number, work: Promise<unknown>): Promise<boolean> {
     return new Promise((resolve) => {
       const timer: TimerHandle = this.#options.scheduler.setTimeout(() => {
         resolve(false);
       }, limitMs);
-      work(() => {
+      void work.then(() => {
         this.#options.scheduler.clearTimeout(timer);
         resolve(true);
       });

@@ -26,7 +26,7 @@ async function deploy(
 }
 
 /** Steps that poll until `isDone`, and then fail once. They may fail only once. */
-function pollers() {
+function pollers(runOn: "any" | "leader" | "others" = "any") {
   const state = { isDone: false, running: new Map<string, string>() };
   const poll = async (step: StepContext): Promise<unknown> => {
     const { workflowId, nodeId, abortSignal, lastHeartbeat = 0 } = step;
@@ -40,7 +40,7 @@ function pollers() {
     throw new Error("connection reset");
   };
   const workflow = defineWorkflow({ name: "poller", version: 1 }, async (ctx) =>
-    ctx.step("poll", poll, { retry: { maximumAttempts: 2, initialInterval: 100 } }),
+    ctx.step("poll", poll, { runOn, retry: { maximumAttempts: 2, initialInterval: 100 } }),
   );
   return { state, workflow };
 }
@@ -71,6 +71,38 @@ test.each([
     // Each attempt has resumed from the heartbeat of the one before.
     expect(await at.wait(at.node("n1").getRun("p1").waitForCompletion())).toBe(DEPLOYMENTS + 1);
     expect(at.scheduler.now() - since).toBeLessThan(1000);
+  },
+);
+
+test.each([
+  { runOn: "others", leaderAt: 0, followersAt: 0 },
+  { runOn: "others", leaderAt: 0, followersAt: 300 },
+  { runOn: "others", leaderAt: 300, followersAt: 0 },
+  { runOn: "leader", leaderAt: 0, followersAt: 300 },
+  { runOn: "leader", leaderAt: 300, followersAt: 0 },
+] as const)(
+  "steps on $runOn count no crash if the leader closes at $leaderAt ms and all followers at $followersAt ms",
+  async ({ runOn, leaderAt, followersAt }) => {
+    const { workflow } = pollers(runOn);
+    const at = await openWithLeader({ seed: 1, workflows: [workflow] });
+    await at.leadBy("n1");
+    const ids = ["a", "b", "c"];
+    for (const workflowId of ids)
+      await at.wait(at.node("n1").startWorkflow(workflow, undefined, { workflowId }));
+    await at.advance(2000);
+    const stop = async (nodeId: string): Promise<void> => {
+      const delayMs = nodeId === "n1" ? leaderAt : followersAt;
+      await new Promise<void>((resolve) => at.scheduler.setTimeout(resolve, delayMs));
+      await close(at, nodeId, 400);
+    };
+    await at.wait(Promise.all(NODES.map(stop)));
+    // Without the former leader, so that only what it has replicated counts.
+    await at.wait(Promise.all(["n2", "n3"].map((nodeId) => at.start(nodeId))));
+    await at.waitForLeader();
+    for (const id of ids) {
+      const { pendingOperations } = await at.wait(at.node("n2").getRun(id).describe());
+      expect(pendingOperations, id).toMatchObject([{ attempt: 1, uncountedAttempts: 1 }]);
+    }
   },
 );
 

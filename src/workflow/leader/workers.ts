@@ -174,6 +174,11 @@ export class Workers {
     return [...this.#others.values()].filter(({ count }) => count > 0).map(({ nodeId }) => nodeId);
   }
 
+  /** True if one of `busyNodeIds` is draining. */
+  get hasClosingWorker(): boolean {
+    return [...this.#others.values()].some(({ count, isDraining }) => count > 0 && isDraining);
+  }
+
   /** Treats the attempts on a node that is gone as lost, and polls for its return. */
   lost(replicaId: number): void {
     this.#others.get(replicaId)?.lose();

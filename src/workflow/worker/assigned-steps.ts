@@ -242,6 +242,8 @@ export class AssignedSteps {
   drain(onDrained: () => void): void {
     this.#drains += 1;
     this.#onDrained.push(onDrained);
+    // The leader learns of the drain at once, so that it waits for this node's attempts if it closes too.
+    if (this.count > 0) void this.#mustStay();
     this.#checkDrained();
   }
 
@@ -474,15 +476,20 @@ export class AssignedSteps {
   }
 
   async #requestSignOff(): Promise<void> {
-    const { group, link, scheduler } = this.#options;
-    while (this.#asking !== null && this.#drains > 0 && this.#stopped !== "over") {
-      const { term, leaderId, replicaId } = this.#asking;
-      if (term < this.#term || leaderId === replicaId) return;
-      const question = encodeStepReports({ group, replicaId, reports: [] });
-      const answer = await link.request(leaderId, "stepReports", question);
-      if (answer.type !== "answered" || answer.payload.length === 0) return;
+    const { scheduler } = this.#options;
+    while (await this.#mustStay())
       await new Promise<void>((resolve) => scheduler.setTimeout(resolve, SIGN_OFF_RETRY_MS));
-    }
+  }
+
+  /** Asks the leader once whether it still needs this draining node. */
+  async #mustStay(): Promise<boolean> {
+    if (this.#asking === null || this.#drains === 0 || this.#stopped === "over") return false;
+    const { group, link } = this.#options;
+    const { term, leaderId, replicaId } = this.#asking;
+    if (term < this.#term || leaderId === replicaId) return false;
+    const question = encodeStepReports({ group, replicaId, reports: [] });
+    const answer = await link.request(leaderId, "stepReports", question);
+    return answer.type === "answered" && answer.payload.length > 0;
   }
 }
 
