@@ -375,13 +375,15 @@ export function waitingIn(core: NodeCore | null): string {
   return `Runs: ${descriptions.join("; ")}.`;
 }
 
-function describeWait({ waitingFor, blockingError, keys }: WaitingRun): string {
+function describeWait(run: WaitingRun): string {
+  const { waitingFor, blockingError, keys, needsLook, rootCause } = run;
   if (waitingFor === "blocked")
     return `is blocked: ${blockingError?.name}: ${blockingError?.message}`;
   if (waitingFor === "definition") return "waits for its definition to be registered";
   if (waitingFor === "queue") return "waits for its turn in its queue";
-  if (keys.length > 0) return `waits for ${keys.join(", ")}`;
-  return "is suspended, or waits for no pending operation; describe() lists its waits";
+  const cause = rootCause === null ? "" : ` (${needsLook}: ${rootCause})`;
+  if (keys.length > 0) return `waits for ${keys.join(", ")}${cause}`;
+  return `is suspended, or waits for no pending operation; describe() lists its waits${cause}`;
 }
 
 /** Returns the graph registry of a test runtime. `versionOf` returns the newest registered version of a workflow, or 0. */

@@ -9,7 +9,7 @@ import type { InnerClient } from "../api/start-request.ts";
 import { RuntimeClosedError } from "../errors/index.ts";
 import type { WorkflowInUse } from "../machine/active-runs.ts";
 import type { MemberResult, RunEndedEffect } from "../machine/effects.ts";
-import { Machine } from "../machine/machine.ts";
+import { Machine, type RunView } from "../machine/machine.ts";
 import { LEVELS } from "../model/base/levels.ts";
 import type { Retention } from "../model/base/limits.ts";
 import { encodeCommand, type MemberChange } from "../model/commands/command.ts";
@@ -123,7 +123,7 @@ interface WorkflowGroupOptions {
 }
 
 /** An active run, and what it waits for. */
-export interface WaitingRun extends Pick<RunSummary, "workflowId" | "waitingFor"> {
+export interface WaitingRun extends RunSummary {
   /** The error that blocks the run on this node; null if the run is not blocked. */
   readonly blockingError: Error | null;
   /** Keys of the run's pending operations. The list is complete only for a cached run, because it comes from the executor. */
@@ -290,11 +290,11 @@ export class WorkflowGroup {
 
   /** Returns up to `max` active runs and what they wait for. Keys are known only for cached runs. */
   waitingRuns(max: number): WaitingRun[] {
-    const runs = [...this.#applyLoop.machine.activeRuns()].slice(0, max);
+    const { machine } = this.#applyLoop;
+    const runs = [...machine.activeRuns()].slice(0, max);
     const { runStatus } = this.#engine;
     return runs.map((run) => ({
-      workflowId: run.workflowId,
-      waitingFor: runStatus.waitingFor(run),
+      ...this.reader.summaryOf(machine.findRun(run.workflowId) as RunView),
       blockingError: runStatus.blockingError(run),
       keys: runStatus.pendingKeys(run),
     }));

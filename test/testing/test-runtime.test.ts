@@ -52,6 +52,18 @@ describe("time", () => {
     expect(await run.waitForCompletion()).toMatchObject({ approved: true });
   });
 
+  test.each([
+    ["park", "parked"],
+    ["pause", "paused"],
+  ] as const)("a stalled call names the error of a step with %j", async (whenExhausted, reason) => {
+    const declined = defineWorkflow({ name: "declined", version: 1 }, async (ctx) =>
+      ctx.step("charge", () => Promise.reject(new Error("no funds")), { retry: { whenExhausted } }),
+    );
+    await using runtime = await TestRuntime.open({ workflows: [declined] });
+    const { message } = await errorOf(runtime.runWorkflow(declined));
+    expect(message).toContain(`waits for step:charge#0 (${reason}: Error: no funds)`);
+  });
+
   test("the report of a stalled call names runs that are blocked or missing their definition", async () => {
     let calls = 0;
     const fickle = defineWorkflow({ name: "fickle", version: 1 }, async (ctx) => {

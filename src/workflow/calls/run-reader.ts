@@ -276,7 +276,7 @@ export class RunReader {
     const initial = start?.type === "RunStart" ? start : null;
     return {
       summary: {
-        ...this.#summary(run, this.#needsAttention()),
+        ...this.summaryOf(run),
         waitingFor: isRunning ? inspection.waitingFor : null,
       },
       blockedBy: blockingError === null ? null : `${blockingError.name}: ${blockingError.message}`,
@@ -305,7 +305,7 @@ export class RunReader {
     if (run === undefined) return null;
     const isRunning = run.status === "running";
     return {
-      ...this.#summary(run, this.#needsAttention()),
+      ...this.summaryOf(run),
       pendingOperations: isRunning ? this.#pending(run, runStatus.pendingKeys(run)) : [],
       ...(isRunning && runStatus.isEvicted(run) && { isEvicted: true }),
     };
@@ -345,7 +345,11 @@ export class RunReader {
       isOver,
     });
     const { machineTime } = this.#options.applyLoop.machine;
-    return { runs: runs.map((run) => this.#summary(run, needsAttention)), nextCursor, machineTime };
+    return {
+      runs: runs.map((run) => this.summaryOf(run, needsAttention)),
+      nextCursor,
+      machineTime,
+    };
   }
 
   /** Counts runs, grouped as requested. Stops early once `isOver` returns true. */
@@ -516,7 +520,8 @@ export class RunReader {
     return new NeedsAttention({ machine: applyLoop.machine, runStatus, lastCommand });
   }
 
-  #summary(run: RunView, needsAttention: NeedsAttention): RunSummary {
+  /** Returns the row that a listing has for a run. */
+  summaryOf(run: RunView, needsAttention: NeedsAttention = this.#needsAttention()): RunSummary {
     const { group, runStatus, leaderNodeId } = this.#options;
     const { workflowId, runNumber, workflowName, workflowVersion, status } = run;
     const { startedAt, closedAt, historyLength, historyBytes } = run;
