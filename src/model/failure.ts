@@ -32,6 +32,7 @@ const OVERHEAD_BYTES = 40;
 /** Stands for a credential. */
 export const REDACTED = "[redacted]";
 const SECRET_HEADER = /^(?:(?:proxy-)?authorization|cookie|x-api-key)$/i;
+const AUTH_SCHEME = /^(?:(?:bearer|basic|digest|oauth|aws4-\S+) |[\w-]+ \S{16})/i;
 
 const NO_FIELDS: Uint8Array = new Uint8Array(0);
 const CUT = "…";
@@ -201,7 +202,9 @@ function messageOf(error: unknown, { masksHeaders }: Capture): string {
   const message = read(error, "message");
   if (typeof message === "string") return message;
   try {
-    return JSON.stringify(error, masksHeaders ? masked : undefined) ?? typeof error;
+    const json: string | undefined = JSON.stringify(error);
+    const copy: unknown = masksHeaders && json !== undefined ? JSON.parse(json) : null;
+    return maskHeaders(copy) ? JSON.stringify(copy) : (json ?? typeof error);
   } catch {
     // A cycle, a BigInt or a toJSON that throws: there is no better text.
     return `a thrown ${typeof error}`;
@@ -225,27 +228,34 @@ function takeFields(source: unknown, capture: Capture): Uint8Array {
   return encoded;
 }
 
-/** Masks the headers with credentials in a decoded value. Returns true if it has any. */
-function maskHeaders(value: unknown): boolean {
+/**
+ * Masks the headers with credentials in a decoded value. Returns true if it has any. `isInHeaders` is true below a field such as `headers`
+ * or `rawHeaders`, and `isItem` for an item of a list.
+ */
+function maskHeaders(value: unknown, isInHeaders = false, isItem = false): boolean {
   if (!isObject(value) || ArrayBuffer.isView(value)) return false;
   const isMap = value instanceof Map;
   const keys: unknown[] = isMap ? [...value.keys()] : Object.getOwnPropertyNames(value);
+  // A value follows its name in a list of headers, and in each of a list of pairs. Other lists are the application's data.
+  const hasNames = isArray(value) && (isInHeaders || (isItem && value.length === 2));
   let isFound = false;
   for (const key of keys) {
     const part: unknown = isMap ? value.get(key) : read(value, key as string);
-    // In a list, as in Node's `rawHeaders`, a value follows its name.
-    const name = isArray(value) ? value[Number(key) - 1] : key;
-    const isHeader = !Object.is(masked(name, part), part);
-    if (isHeader && isMap) value.set(key, REDACTED);
-    else if (isHeader) Reflect.set(value, key as string, REDACTED);
-    if (isHeader || maskHeaders(part)) isFound = true;
+    const isSecret = isCredential(hasNames ? value[Number(key) - 1] : key, part, isInHeaders);
+    if (isSecret && isMap) value.set(key, REDACTED);
+    else if (isSecret) Reflect.set(value, key as string, REDACTED);
+    const hasHeaders = isInHeaders || (typeof key === "string" && /header/i.test(key));
+    if (isSecret || maskHeaders(part, hasHeaders, isArray(value))) isFound = true;
   }
   return isFound;
 }
 
-function masked(name: unknown, value: unknown): unknown {
-  const isText = typeof (isArray(value) ? value[0] : value) === "string";
-  return isText && typeof name === "string" && SECRET_HEADER.test(name) ? REDACTED : value;
+function isCredential(name: unknown, value: unknown, isInHeaders: boolean): boolean {
+  const text = isArray(value) ? value[0] : value;
+  if (typeof text !== "string" || typeof name !== "string" || !SECRET_HEADER.test(name))
+    return false;
+  // A payment has an `authorization` too, which its workflow needs in order to void it.
+  return isInHeaders || name !== "authorization" || AUTH_SCHEME.test(text);
 }
 
 /** Omits the fields that cannot be serialized or do not fit. Earlier fields have priority. */

@@ -127,11 +127,10 @@ function errorLike(error: Error, fields: object, parts: object): Error {
   const copy = Object.setPrototypeOf(new Error(), named ?? own) as Error;
   const hidden: Record<PropertyKey, unknown> = Object.create(null) as Record<string, unknown>;
   for (const key in copy) hidden[key] = undefined;
-  Object.assign(
-    hidden,
-    { name, message: "", stack: "", code: scalarOf(read(error, "code")) },
-    parts,
-  );
+  const code = scalarOf(read(error, "code"));
+  // The name and code of a DOMException are enumerable accessors of its class, which loggers write like fields.
+  const inherited = "code" in hidden ? { name, code } : {};
+  Object.assign(hidden, { name, message: "", stack: "", code }, parts);
   hidden["toJSON"] = () => ({ name, ...parts, ...fields });
   hidden[Symbol.for("nodejs.util.inspect.custom")] = undefined;
   const define = (from: object, enumerable: boolean): void => {
@@ -141,7 +140,7 @@ function errorLike(error: Error, fields: object, parts: object): Error {
     }
   };
   define(hidden, false);
-  define(fields, true);
+  define({ ...inherited, ...fields }, true);
   return copy;
 }
 

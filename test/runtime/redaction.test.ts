@@ -134,6 +134,21 @@ describe("a step that fails", () => {
     expect(thrown).toEqual(declined());
   });
 
+  test("keeps the data that only has the name of a header", async () => {
+    const data = {
+      missing: ["Cookie", "Tea", "Milk"],
+      scopes: ["authorization", "capture"],
+      payment: { authorization: "auth_1" },
+      fieldErrors: { authorization: ["Token expired"] },
+    };
+    const credentials = { request: { authorization: `Bearer ${TOKEN}` } };
+    const pay = thrower(() => Object.assign(new Error("no"), data, credentials));
+    await using runtime = await TestRuntime.open({ workflows: [pay] });
+    await expect(runtime.runWorkflow(pay)).rejects.toMatchObject({
+      cause: { cause: { ...data, request: { authorization: "[redacted]" } } },
+    });
+  });
+
   test.each([true, false])(
     "has no credential on disk, unless redactErrors is off: %s",
     async (redactErrors) => {
@@ -270,6 +285,11 @@ describe("a redacted error", () => {
     const redacted = redactError(error) as Error;
     expect(JSON.stringify(redacted).length).toBeLessThan(64 * 1024);
     expect((redacted.cause as Error).stack).toContain("redaction.test.ts");
+  });
+
+  test("keeps the name and code of a DOMException, which tell a timeout from an abort", () => {
+    const logged = serializeError(redactError(new DOMException("late", "TimeoutError")));
+    expect(logged).toMatchObject({ name: "TimeoutError", code: 23 });
   });
 
   test("is the same object if it is Raftwork's own", () => {
