@@ -82,7 +82,7 @@ export interface RuntimeOptions {
   /** Functions that add metadata to starts and wrap the attempts of steps. The first is outermost. @defaultValue none */
   interceptors?: readonly Interceptor[] | undefined;
   /** Receives the log lines of the node: pino, winston, bunyan, `console` or the logger of NestJS. @defaultValue lines to stderr, see `logFormat` */
-  logger?: Logger | TextLogger | undefined;
+  logger?: (Logger & ThisType<Logger>) | TextLogger | undefined;
   /**
    * Minimum level of the default logger, of `console` and of the logger of NestJS; other loggers have their own. Audit lines for changes
    * made over HTTP are written at every level except "silent".
