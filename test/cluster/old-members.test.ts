@@ -4,11 +4,14 @@
  */
 import { expect, test } from "vitest";
 import { defineQueue, defineWorkflow } from "../../src/index.ts";
+import { rulesAt } from "../../src/model/base/replay-rules.ts";
 import {
   COMMAND_LEVEL,
   COMMAND_LEVELS,
   FIELD_LEVELS,
 } from "../../src/model/commands/command-levels.ts";
+import { parseRecording } from "../../src/model/recorded-history.ts";
+import { recordHistory } from "../../src/testing/index.ts";
 import { openCluster } from "./open.ts";
 
 const plain = defineWorkflow({ name: "plain", version: 1 }, async () => "done");
@@ -64,3 +67,25 @@ test("beside members of level 3, a run signals its child, and keeps its slot in 
   await at.wait(at.node("n1").getQueue("b").pause());
   expect(await at.wait(at.node("n1").runWorkflow(first))).toBe("sent");
 });
+
+test.each([
+  { known: COMMAND_LEVEL - 1, assumed: Infinity },
+  { known: COMMAND_LEVEL - 1, assumed: 1 },
+  { known: COMMAND_LEVEL, assumed: 1 },
+])(
+  "a run that a node starts while it joins has the rules of level $known, although the node assumed $assumed",
+  async ({ known, assumed }) => {
+    const commandLevels = { ...OLD, known };
+    const at = await openCluster({ nodes: ["n1"], seed: 1, ...OPTIONS, commandLevels });
+    const joining = at.start("n2", { ...OPTIONS, initialNodes: [], join: ["n1"] });
+    const run = await at.wait(
+      joining.then((node) => {
+        // A node without state assumes the lowest level, but sets no limit until the thread of its host has said so.
+        at.core("n2").group.knownToAll(assumed);
+        return node.startWorkflow(plain);
+      }),
+    );
+    const [first] = parseRecording(await at.wait(recordHistory(run.history())));
+    expect(first?.command).toMatchObject({ rules: rulesAt(known) });
+  },
+);

@@ -78,6 +78,8 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   #command: Uint8Array;
   /** Command level that `#command` is encoded for. If the members turn out to support less, the call is encoded again. */
   #encodedFor: number;
+  /** True if this node had no state of its cluster when the call was made, so that `#encodedFor` was a guess. */
+  readonly #isLevelGuessed: boolean;
   /** True once the state has confirmed that all members support the command's level. */
   #isLevelChecked = false;
   /** True while an attempt is in the local log or at the leader. A timeout then leaves the call's outcome unknown. */
@@ -93,6 +95,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     this.#options = options;
     this.#parts = parts;
     this.#encodedFor = parts.proposals.knownLevel;
+    this.#isLevelGuessed = parts.isCluster && parts.applyLoop.isFounding;
     this.#command = options.encode(this.#encodedFor);
   }
 
@@ -174,7 +177,9 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
    */
   #mayBeTooNew(): boolean {
     const { proposals } = this.#parts;
-    if (this.#isLevelChecked || proposals.knownLevel >= COMMAND_LEVEL) return false;
+    if (this.#isLevelChecked) return false;
+    if (this.#isLevelGuessed) return true;
+    if (proposals.knownLevel >= COMMAND_LEVEL) return false;
     return proposals.levelOf(this.#command) > proposals.knownLevel;
   }
 
@@ -186,6 +191,8 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
         if (call.isOver) return;
         const { members } = this.#parts.applyLoop.machine.members();
         const knownLevel = members.length > 0 ? levelOfAll(members) : Infinity;
+        // The level of a command does not show the replay rules of a start, which must be those of the members.
+        if (this.#isLevelGuessed) this.#encode(knownLevel);
         this.#isLevelChecked = this.#parts.proposals.levelOf(this.#command) <= knownLevel;
         if (this.#isLevelChecked) this.start();
         else this.#tooNew({ type: "tooNew", knownLevel });
@@ -345,12 +352,16 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     }
   }
 
+  #encode(level: number): void {
+    this.#encodedFor = level;
+    this.#command = this.#options.encode(level);
+  }
+
   #tooNew({ knownLevel }: TooNew): void {
     const { name } = this.#options;
     if (knownLevel < this.#encodedFor) {
       // This node assumed a higher level than the members support. The call may still work without its newer fields.
-      this.#encodedFor = knownLevel;
-      this.#command = this.#options.encode(knownLevel);
+      this.#encode(knownLevel);
       if (this.#parts.proposals.levelOf(this.#command) <= knownLevel) {
         this.start();
         return;
