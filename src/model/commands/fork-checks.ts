@@ -41,6 +41,11 @@ export function shapeOf(key: string): string {
   return key.replace(/#\d+/g, "");
 }
 
+/** True if the call with this key is in a round that its loop or map did not have in the old run. */
+export function isPastEnd(checks: ForkChecks | undefined, key: string): boolean {
+  return checks?.pastEnds.some((end) => key === end || key.startsWith(`${end}/`)) === true;
+}
+
 /** Returns the keys of the results from after the failure that a fork keeps although no caller chose that. */
 export function undecidedKeys(checks: ForkChecks | undefined): string[] {
   if (checks === undefined || checks.isChosen) return [];

@@ -111,6 +111,7 @@ export async function forkRun(
   );
   const fork = async (): Promise<RunName> => {
     if (related.length > 0) await Promise.allSettled(related.map(({ done }) => done));
+    let blockedAt: string | undefined;
     for (;;) {
       const active = parts.applyLoop.machine.activeRun(workflowId);
       // The active run may be a blocked fork that this fork can replace. Only a replay on this node shows that.
@@ -120,7 +121,10 @@ export async function forkRun(
       const relatives = await relativesOf(source, request, parts);
       if (workflowId === source.workflowId) await checkSuccessor(source, request, parts);
       else await checkCopy(source, request, parts);
-      const prepared = await prepareFork(source, { ...request, workflowId, requestId }, parts);
+      // The history does not record a block, so remember it for the plan after the termination.
+      if (workflowId === source.workflowId) blockedAt ??= parts.reader.mismatchOf(source)?.key;
+      const choices = { ...request, workflowId, requestId, blockedAt };
+      const prepared = await prepareFork(source, choices, parts);
       const command = { ...prepared.command, relatives };
       const timeoutMs = bounds.timeoutMs - (parts.scheduler.now() - from);
       const newest = parts.applyLoop.machine.findRun(workflowId);
@@ -146,7 +150,10 @@ export async function forkRun(
   return pending.done.finally(() => forks.delete(pending));
 }
 
-type Request = ForkRequest & { readonly failure?: string | undefined };
+type Request = ForkRequest & {
+  readonly failure?: string | undefined;
+  readonly blockedAt?: string | undefined;
+};
 
 /**
  * If the caller passes `afterFailure` and a key in `from`, the key names the failed operation and not the fork point. The fork is then

@@ -163,6 +163,8 @@ interface CallFates {
   readonly unknown: readonly string[];
   readonly afterFailure: readonly string[];
   readonly isChosen: boolean;
+  /** True if the operator has accepted that loops have more rounds than they had. */
+  readonly allowsRounds: boolean;
   /** Key of the operation that failed the run; empty for none. */
   readonly failedKey: string;
 }
@@ -231,11 +233,21 @@ export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
       calls.set(one, follows);
     }
   }
-  // An operator who replaces a blocked fork with an explicit `afterFailure` or `from` accepts that loops have more rounds.
-  const pastEnds = isChosen && wasStopped(run) ? [] : pastEndsOf(run, links, plan);
+  const pastEnds = plan.allowsRounds
+    ? []
+    : [...new Set([...pastEndsOf(run, links, plan), ...inheritedEnds(run, fates)])];
   const turns = run.events.filter(({ follows, after }) => follows !== null && after < place);
   const passedThrough = turns.reduce((last, { after }) => Math.max(last, after), 0);
   return { calls: [...calls.values()], pastEnds, isChosen, passedThrough };
+}
+
+/** Returns the source's own `pastEnds` whose loops still have a kept result. The source may have given those results to the wrong rounds. */
+function inheritedEnds({ checks }: OldRun, fates: ReadonlyMap<string, OldCall["fate"]>): string[] {
+  const kept = [...fates].filter(([, fate]) => fate === "kept" || fate === "afterFailure");
+  return (checks?.pastEnds ?? []).filter((end) => {
+    const counter = end.slice(0, end.lastIndexOf("#") + 1);
+    return kept.some(([key]) => key.startsWith(counter));
+  });
 }
 
 /**

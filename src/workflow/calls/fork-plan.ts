@@ -27,7 +27,7 @@ import { ForkRefusedError, InvalidArgumentError } from "../../errors/index.ts";
 import { FORK_EVENTS_MAX } from "../../model/base/limits.ts";
 import type { RunStatusName } from "../../model/base/names.ts";
 import { isChildKey, pathsAround, scopeOfKey } from "../../model/base/operation-key.ts";
-import { type ForkChecks, shapeOf } from "../../model/commands/fork-checks.ts";
+import { type ForkChecks, isPastEnd, shapeOf } from "../../model/commands/fork-checks.ts";
 import {
   type EventSummary,
   firstOfParallel,
@@ -112,6 +112,8 @@ type Choices = Pick<ForkRequest, "from" | "keepSignals" | "children" | "afterFai
   readonly hasSameInput: boolean;
   /** Key of the operation whose failure the fork repairs, if the caller has named it. */
   readonly failure?: string | undefined;
+  /** Key of the call at which the source is blocked, if it is a fork that this one replaces. */
+  readonly blockedAt?: string | undefined;
   /** The lowest fork point at which `keepsLastTurn` works: 1, or 2 while a member is too old to reuse the random seed of the first turn. */
   readonly placeMin: number;
 };
@@ -171,7 +173,12 @@ export function planFork(source: ForkSource, choices: Choices): ForkPlan {
   )?.key;
   const isChosen = choices.afterFailure !== undefined || from !== null;
   const failedKey = events[failedAt]?.key ?? "";
-  const checks = checksOf(source, { place, kept, unknown, afterFailure, isChosen, failedKey });
+  // "keep" is also the usual answer for any batch, so it allows more rounds only in reply to the block that asks about them.
+  const allowsRounds =
+    from !== null ||
+    (choices.afterFailure === "keep" && isPastEnd(source.checks, choices.blockedAt ?? ""));
+  const fates = { place, kept, unknown, afterFailure, failedKey };
+  const checks = checksOf(source, { ...fates, isChosen, allowsRounds });
   const keepsLastTurn =
     place < found.place || (place >= choices.placeMin && unanswered.has(events[place]?.key ?? ""));
   const keys = { renewed, keptKeys, caught, keepsLastTurn };

@@ -28,6 +28,7 @@
 import { compareOperationKeys, scopeOfKey } from "../../model/base/operation-key.ts";
 import {
   type ForkChecks,
+  isPastEnd,
   type OldCall,
   START_CALL,
   shapeOf,
@@ -165,8 +166,8 @@ export class ForkCheck {
   readonly #againstOtherCalls = ({ key, follows }: Operation): string | null => {
     const doubted = this.#doubted.get(shapeOf(key)) ?? key;
     if (doubted !== key) return `the result of ${doubted} may be that of this call`;
-    if (this.#checks.pastEnds.some((end) => key === end || key.startsWith(`${end}/`)))
-      return 'its loop or map has more rounds than it had. If the new ones are at its end, fork this run with afterFailure: "keep"';
+    if (isPastEnd(this.#checks, key))
+      return 'its loop or map has more rounds than it had. If the new ones are at its end, fork this run with afterFailure: "keep"; otherwise that repeats a completed call';
     const branch = this.#branches.get(follows) ?? "";
     const call = this.#calls.get(key);
     const replaced = call === undefined ? this.#replacedByMarker(key) : undefined;
