@@ -96,13 +96,27 @@ async function replay(
 ): Promise<void> {
   const definition = workflows.find(({ name }) => name === run.workflowName);
   if (definition === undefined || ledger.blockedForks.has(runName(run))) return;
-  const problem = await replayHistory(definition, run.history).then(
+  let problem = await problemOf(definition, run.history);
+  if (problem?.startsWith("ForkMismatchError") && ["terminated", "timedOut"].includes(run.status)) {
+    // The end may have arrived together with the events that block the fork. Everything before those must still replay.
+    const lastMs = run.history.at(-2)?.time ?? 0;
+    const before = run.history.filter(({ time }, at) => at === 0 || time < lastMs);
+    problem = await problemOf(definition, before);
+    if (problem === undefined) ledger.blockedForks.add(runName(run));
+  }
+  if (problem !== undefined)
+    ledger.violated("the history replays", `${runName(run)}: ${problem}`, run);
+}
+
+function problemOf(
+  definition: AnyWorkflow,
+  history: readonly HistoryEvent[],
+): Promise<string | undefined> {
+  return replayHistory(definition, history).then(
     // A marker's report says only that calls may have changed places. The ledger knows whether they did.
     ({ mismatches }) => JSON.stringify(mismatches.find(({ key }) => !key.startsWith("patch:"))),
     String,
   );
-  if (problem !== undefined)
-    ledger.violated("the history replays", `${runName(run)}: ${problem}`, run);
 }
 
 function isMismatch(error: unknown): boolean {
@@ -311,7 +325,11 @@ class Driver {
     if (ledger.forks.length > 0) await this.#runtime.sleep(1);
     const resumesChildren = action.resumesChildren === true;
     ledger.forks.push({ atMs: this.#runtime.now(), resumesChildren });
-    const answer = repeats ? "repeat" : action.saysKeep && "keep";
+    // To this block, "keep" answers that the new rounds are at the end. An operator does not say so if the calls have shifted.
+    const hasShifted =
+      /more rounds/.test(run.blockedBy ?? "") &&
+      [...ledger.notesOf(run).makers].some(([receiver, maker]) => receiver !== maker);
+    const answer = repeats ? "repeat" : action.saysKeep && !hasShifted ? "keep" : undefined;
     const options = {
       from,
       children: resumesChildren ? "resume" : "restart",

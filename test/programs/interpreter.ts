@@ -84,6 +84,9 @@ interface Frame {
   /** Shared by the whole execution. */
   readonly seen: {
     hasError: boolean;
+    readonly isCancelled: () => boolean;
+    /** The branches of each call that has failed. */
+    readonly failedIn: Call["branches"][];
     hasMarker: boolean;
     lastEnded: string;
     readonly pending: Set<string>;
@@ -122,6 +125,13 @@ function itemOf(frame: Frame, path: string, item: number): Frame {
 /** The frame for one of the parallel branches of the block at `path`. */
 function branchOf(frame: Frame, path: string, at: number): Frame {
   return { ...frame, branches: { ...frame.branches, [path]: at } };
+}
+
+/** True if ordinary work goes on after the failure: in a cancelled run, or in another branch of a `Promise.all`, but not of a map. */
+function outlivesFailure({ seen, branches }: Frame): boolean {
+  const isSibling = ([path, at]: [string, number]): boolean =>
+    /\/(all|each)\d+$/.test(path) && (branches[path] ?? at) !== at;
+  return seen.isCancelled() || seen.failedIn.some((one) => Object.entries(one).some(isSibling));
 }
 
 export class Interpreter {
@@ -275,7 +285,14 @@ export class Interpreter {
       branches: {},
       item: undefined,
       errors: [],
-      seen: { hasError: false, hasMarker: false, lastEnded: "", pending: new Set() },
+      seen: {
+        hasError: false,
+        isCancelled: () => ctx.abortSignal.aborted,
+        failedIn: [],
+        hasMarker: false,
+        lastEnded: "",
+        pending: new Set(),
+      },
       tried: [],
       handling: null,
       sagas: [],
@@ -432,6 +449,7 @@ export class Interpreter {
     } catch (error) {
       noted.outcome = "rejected";
       seen.hasError = true;
+      seen.failedIn.push(branches);
       if ((error as { code?: string }).code === FORK_MISMATCH)
         this.#world.ledger.violated("a blocked fork does nothing more", `${path} has thrown`);
       throw error;
@@ -528,13 +546,11 @@ export class Interpreter {
     const world = this.#world;
     const name = block.helper ? "setStatus" : (block.name ?? this.#nameOf(block));
     const repeatedBy = this.#repeatsInFork
-      ? handling?.repeatedBy
+      ? (handling?.repeatedBy ?? (outlivesFailure(frame) ? "fork" : undefined))
       : block.helper
         ? "step"
         : handling?.repeatedBy;
     const path = this.#pathOf(block, frame);
-    const isAfterError = frame.seen.hasError;
-    const handlesError = handling?.hasError === true;
     const isAfterMarker = frame.seen.hasMarker;
     const site: Site = {
       path,
@@ -542,8 +558,8 @@ export class Interpreter {
       sagas,
       item,
       repeatedBy,
-      isAfterError,
-      handlesError,
+      isAfterError: frame.seen.hasError || frame.seen.isCancelled(),
+      handlesError: handling?.hasError === true,
       isAfterMarker,
     };
     const undo = sagas.length === 0 ? undefined : block.undo;

@@ -27,7 +27,7 @@ export interface Site {
   readonly item?: number | undefined;
   /** Who lets forks repeat it if it comes after the failure. */
   readonly repeatedBy?: "step" | "scope" | "fork" | null | undefined;
-  /** The function had seen an error when it called the step. */
+  /** The function had seen an error, or its run was cancelled, when it called the step. */
   readonly isAfterError?: boolean;
   /** It is in a `catch` or `finally` block that an error has entered. */
   readonly handlesError?: boolean;

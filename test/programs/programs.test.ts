@@ -46,6 +46,18 @@ test.each(range(IS_SLOW ? 24 : 2))(
   },
 );
 
+for (const [seed, name] of [
+  [4033, "a shielded step that says repeat may run again if it was called after a cancellation"],
+  [900_371, "a fork that says repeat may repeat a branch that went on after its sibling failed"],
+  [902_053, "a fork whose calls have shifted stays blocked at its extra round"],
+  [1721, "a fork that is terminated as it reaches a mismatch counts as blocked"],
+  [1783, "a marker that skips a step in flight passes its idempotency key to the next of its name"],
+] as const) {
+  slowTest(`${name} (--seed ${seed})`, async () => {
+    expect((await outcomeOf(seed)).violations).toEqual([]);
+  });
+}
+
 test("a query sees a signal that waits behind the validation of an early update", async () => {
   const actions = [
     { type: "update", overlaps: true },
