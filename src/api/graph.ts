@@ -16,7 +16,7 @@ import type { TypedWorkflowContext } from "./typed-context.ts";
 export type NextNode<C> = { [K in NameIn<C>]: NextNodeOf<C, K> }[NameIn<C>];
 type NextNodeOf<C, K extends keyof C> = { readonly nodeName: K } & NextNodeOptions &
   ([C[K]] extends [void]
-    ? { readonly config?: undefined }
+    ? { readonly config?: C[K] | undefined }
     : undefined extends C[K]
       ? { readonly config?: C[K] }
       : { readonly config: C[K] });
@@ -102,7 +102,7 @@ export interface GraphNodeCalls<C> {
   readonly next: <K extends NameIn<C>>(
     nodeName: K,
     ...args: [C[K]] extends [void]
-      ? [config?: undefined, options?: NextNodeOptions]
+      ? [config?: C[K] | undefined, options?: NextNodeOptions]
       : undefined extends C[K]
         ? [config?: C[K], options?: NextNodeOptions]
         : [config: C[K], options?: NextNodeOptions]

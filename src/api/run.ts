@@ -99,7 +99,7 @@ export type StartWithUpdate<Input> = Omit<StartOptions, "version" | "workflowId"
      */
     readonly updateId?: string | undefined;
   } & ([Input] extends [void]
-    ? { readonly input?: undefined }
+    ? { readonly input?: Input | undefined }
     : undefined extends Input
       ? { readonly input?: Input }
       : { readonly input: Input });
@@ -168,7 +168,7 @@ export interface HistoryOptions extends CallOptions, ReadOptions {
 
 /** Arguments of a start after the workflow. The input may be omitted if it can be undefined. */
 export type StartArgs<I, O> = [I] extends [void]
-  ? [input?: undefined, options?: O]
+  ? [input?: I | undefined, options?: O]
   : undefined extends I
     ? [input?: I, options?: O]
     : [input: I, options?: O];

@@ -55,7 +55,7 @@ export type ScheduleOptions<Input> = ScheduleChoices & {
   /** Unique id of the schedule, at most 200 bytes. */
   scheduleId: string;
 } & ([Input] extends [void]
-    ? { input?: undefined }
+    ? { input?: Input | undefined }
     : undefined extends Input
       ? { input?: Input }
       : { input: Input });

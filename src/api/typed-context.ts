@@ -125,7 +125,7 @@ export interface ContinueAsNewOptions {
 
 /** Arguments of `ctx.continueAsNew`. The input may be omitted if it can be undefined. */
 export type ContinueArgs<Input> = [Input] extends [void]
-  ? [input?: undefined, options?: ContinueAsNewOptions]
+  ? [input?: Input | undefined, options?: ContinueAsNewOptions]
   : undefined extends Input
     ? [input?: Input | (() => Input), options?: ContinueAsNewOptions]
     : [input: Input | (() => Input), options?: ContinueAsNewOptions];
