@@ -2,7 +2,16 @@
 import { NON_DETERMINISTIC_CALLS } from "../util/non-deterministic-calls.ts";
 import { ownVersion } from "../util/own-version.ts";
 import type { Node, Source } from "./syntax.ts";
-import { child, contextMethod, declarationOf, nameOf, pathOf, placeOf, usesOf } from "./syntax.ts";
+import {
+  child,
+  contextMethod,
+  declarationOf,
+  isPayload,
+  nameOf,
+  pathOf,
+  placeOf,
+  usesOf,
+} from "./syntax.ts";
 
 /** A rule, as ESLint and oxlint load it. */
 export interface LintRule {
@@ -16,6 +25,7 @@ export interface LintRule {
 const CALL = "CallExpression";
 const RETURNS_PROMISE =
   /^(step|replicatedVar|sleep|sleepUntil|condition|waitForSignal|scope|map|saga|patched|promise|(resolve|reject)Promise|setAttributes|(start|run)Child|startWorkflow|continueAsNew)$/;
+const RETURNS_ARRAY = /^(map|flatMap|filter|slice|concat|split|toSorted)$/;
 /** Parts of a path that lead to the same function as the global name. */
 const ALIASES = /^(globalThis|global|perf_hooks|timers)\.|(?<=^crypto\.)webcrypto\./;
 const ID_PACKAGES = /^(uuid\.v[1467]|nanoid\.nanoid|ulid\.ulid)$/;
@@ -70,8 +80,15 @@ function collectionOf(source: Source, call: Node): Node | undefined {
   if (!/^(push|unshift|set|add)$/.test(nameOf(callee))) return undefined;
   const object = child(callee, "object");
   const origin = originOf(source, object);
+  const maker = nameOf(child(origin, "callee"));
   const isArray = /^(ArrayExpression|TSArrayType)$/.test(origin?.type ?? "");
-  return isArray || /^(Array|Map|Set)$/.test(nameOf(child(origin, "callee"))) ? object : undefined;
+  if (isArray || /^(Array|Map|Set)$/.test(maker)) return object;
+  if (!/^(push|unshift)$/.test(nameOf(callee))) return undefined;
+  // A payload of a registered class may be a client, but then the step waits for its `push`.
+  const isDropped = call.parent?.type === "ExpressionStatement";
+  return RETURNS_ARRAY.test(maker) || (isDropped && isPayload(source, rootsOf(object)[0]))
+    ? object
+    : undefined;
 }
 
 function outerAssignment(source: Source, node: Node): string | undefined {

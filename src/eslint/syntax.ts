@@ -103,7 +103,7 @@ function mayBeOurs(source: Source, name: Node | undefined): boolean {
   const root = child(name, "object") ?? child(name, "left") ?? name;
   const declaration = declarationOf(source, root);
   const [module = ""] = pathOf(source, root).split(".");
-  if (declaration === undefined || module === "raftwork") return true;
+  if (declaration === undefined || module === "raftwork" || module === "src") return true;
   // A relative path or an alias may export Raftwork again, and any variable may hold a runtime.
   return !/^@?\w/.test(module) && (root !== name || pathOf(source, root) !== "");
 }
@@ -138,6 +138,30 @@ function isInGraph(source: Source, value: Node, [key, ...outer]: readonly string
   });
 }
 
+/** Whether a function is defined or registered as a workflow. Any package may export `defineWorkflow` again: its options then identify it. */
+function isWorkflow(source: Source, fn: Node): boolean {
+  return usesOfValue(source, fn).some((use) => {
+    const [callee, args = []] = [child(use.parent, "callee"), use.parent?.arguments];
+    if (args[DEFINES.get(nameOf(callee)) ?? -1] !== use) return false;
+    const option = (key: string): Node | undefined =>
+      child(
+        args[0]?.properties?.find((one) => nameOf(one) === key),
+        "value",
+      );
+    const hasOurOptions =
+      option("name") !== undefined && typeof option("version")?.value === "number";
+    return hasOurOptions || mayBeOurs(source, callee);
+  });
+}
+
+/** Whether a variable holds a workflow's input or a step's result, or a part of one. */
+export function isPayload(source: Source, identifier: Node | undefined): boolean {
+  let owner = declarationOf(source, identifier)?.parent;
+  while (/^Property$|Pattern$/.test(owner?.type ?? "")) owner = owner?.parent;
+  if (owner?.params !== undefined) return isWorkflow(source, owner);
+  return contextMethod(source, child(child(owner, "init"), "argument")) === "step";
+}
+
 /** Functions that are being examined. One may be passed to a call inside itself. */
 const visiting = new Set<Node>();
 
@@ -147,15 +171,11 @@ function getsContext(source: Source, fn: Node): boolean {
   visiting.add(fn);
   const gets =
     isInGraph(source, fn, ["flow", "", "nodes"]) ||
-    usesOfValue(source, fn).some((use) => {
-      const { parent } = use;
+    isWorkflow(source, fn) ||
+    usesOfValue(source, fn).some(({ parent }) => {
       const call =
         parent?.type === "Property" && nameOf(parent) === "handle" ? parent.parent?.parent : parent;
-      const callee = child(call, "callee");
-      const position = DEFINES.get(nameOf(callee));
-      if (position !== undefined)
-        return call?.arguments?.[position] === use && mayBeOurs(source, callee);
-      return NESTS.test(nameOf(callee)) && contextMethod(source, call) !== "";
+      return NESTS.test(nameOf(child(call, "callee"))) && contextMethod(source, call) !== "";
     });
   visiting.delete(fn);
   return gets;
@@ -214,5 +234,7 @@ function joined(path: string, member: Node): string {
 }
 
 function moduleName(literal: Node | undefined): string {
-  return typeof literal?.value === "string" ? literal.value.replace(/^node:|\/.*/g, "") : "";
+  return typeof literal?.value === "string"
+    ? literal.value.replace(/^(node|npm):|\/.*|\b@.*/g, "")
+    : "";
 }
