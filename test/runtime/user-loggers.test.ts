@@ -1,9 +1,9 @@
 /** Goal: the usual loggers get Raftwork's lines with their messages, fields and errors. test/packages/client-errors.full.ts has more of them. */
 import { Console } from "node:console";
 import { Writable } from "node:stream";
-import { defineWorkflow, type RuntimeOptions, WorkflowRuntime } from "raftwork";
+import { defineWorkflow, type Logger, type RuntimeOptions, WorkflowRuntime } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import winston from "winston";
 import { temporaryDirectory } from "../support/directories.ts";
 
@@ -30,13 +30,14 @@ async function runWith(options: RuntimeOptions): Promise<void> {
   );
 }
 
-test.each(["createLogger", "default"])(
+test.each(["createLogger", "child", "default"])(
   "winston gets messages, fields and errors (%s)",
   async (how) => {
     const lines: string[] = [];
     const transports = [new winston.transports.Stream({ stream: streamTo(lines) })];
     if (how === "default") winston.configure({ transports, format: winston.format.json() });
-    await runWith({ logger: how === "default" ? winston : winston.createLogger({ transports }) });
+    const logger = how === "default" ? winston : winston.createLogger({ transports });
+    await runWith({ logger: how === "child" ? logger.child({}) : logger });
     const entries = lines.map((line) => JSON.parse(line));
     const of = { workflowId: "p", runNumber: 1 };
     expect(entries.filter(({ workflowId }) => workflowId === "p")).toMatchObject([
@@ -64,6 +65,26 @@ test("a workflow that calls winston in winston's way keeps working", async () =>
   await runtime.runWorkflow(own);
   expect(JSON.parse(lines.at(-1) ?? "")).toMatchObject({ message: "paid", cents: 5 });
 });
+
+test.each(["transports and log", "every member"])(
+  "a logger with %s is not taken for winston",
+  async (has) => {
+    const [info, other] = [vi.fn(), (): void => {}];
+    const own = {
+      debug: other,
+      info,
+      warn: other,
+      error: other,
+      child: () => logger,
+      transports: [],
+      log: other,
+    };
+    const get = (_: object, key: string): unknown => Reflect.get(own, key) ?? other;
+    const logger: Logger = has === "every member" ? new Proxy<Logger>(own, { get }) : own;
+    await runWith({ logger });
+    expect(info).toHaveBeenCalledWith(expect.objectContaining({ share: 1 }), "100%done");
+  },
+);
 
 test("console gets readable lines, at the levels of the default logger", async () => {
   const [out, err]: [string[], string[]] = [[], []];

@@ -26,16 +26,16 @@ export function adaptLogger(logger: Logger | TextLogger, level: LogLevel): Logge
       catchRejection((methods[at] ?? methods.log)?.call(logger, text), warnOfLoggerError);
     });
   }
-  const { transports, log, addSerializers, serializers } = logger as Partial<Winston & Bunyan>;
-  // The module of winston is its default logger, and its `transports` are no array.
-  if (transports !== undefined && typeof log === "function") return wrapLogger(logger, toWinston);
+  const { exceptions, addSerializers, serializers } = logger as Partial<Winston & Bunyan>;
+  // A logger of winston, its children and the module share this. Other loggers have `transports` and `log` too, and a mock has any name.
+  if (exceptions?.handlers instanceof Map) return wrapLogger(logger, toWinston);
   // Without a serializer, bunyan writes an error as {}.
   const isBunyan = typeof addSerializers === "function" && serializers?.err === undefined;
   return isBunyan ? logger.child({ serializers: { err: serializeError } }) : logger;
 }
 
 interface Winston {
-  readonly transports: unknown;
+  readonly exceptions: { readonly handlers?: unknown } | null;
   readonly log: (entry: object) => void;
 }
 
