@@ -28,7 +28,7 @@ export const GROUPS = {
     "Values and schemas":
       "registerType ValueType JsonObject Metadata MetadataInput ByteSize StandardSchemaV1 StandardResult",
     "Events, logs and interceptors":
-      "RuntimeEvents EventSource RunEnd MemberEvent Logger TextLogger Interceptor",
+      "RuntimeEvents EventSource RunEnd MemberEvent Logger TextLogger AnyLogger Interceptor",
     Clusters:
       "Cluster* MemberRole MemberStats LeaveOptions TransferOptions BrokenLink Stall Command*",
     "Storage, backups and encryption":

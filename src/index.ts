@@ -247,7 +247,7 @@ export type { RestoreOptions } from "./runtime/backup.ts";
 export type { ExternalLog } from "./runtime/log-option.ts";
 export type { EncryptionOptions, KeyRing } from "./runtime/options/encryption-options.ts";
 /** The logger interface of a runtime. */
-export type { TextLogger } from "./runtime/options/user-logger.ts";
+export type { AnyLogger, TextLogger } from "./runtime/options/user-logger.ts";
 /** Options of a runtime. */
 export type { RuntimeOptions } from "./runtime/options.ts";
 /** One runtime for a framework that evaluates a module several times. */

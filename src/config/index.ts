@@ -14,6 +14,7 @@ import { join, resolve } from "node:path";
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { PostgresLogOptions } from "../postgres/postgres-log.ts";
 import { expandHome, unquoted } from "../runtime/options/option-expansion.ts";
+import type { AnyLogger } from "../runtime/options/user-logger.ts";
 import type { RuntimeOptions } from "../runtime/options.ts";
 import { CONFIG_FILES, readConfigFile } from "./config-file.ts";
 import { type FoundOption, FoundOptions, unknownOption } from "./found-options.ts";
@@ -132,7 +133,10 @@ async function loadLog({ options, found }: LoadedConfig): Promise<RuntimeOptions
 }
 
 /** Returns its argument, so that editors can complete the options in a configuration module. */
-export function defineConfig(options: RuntimeOptions): RuntimeOptions {
+export function defineConfig(options: RuntimeOptions): RuntimeOptions;
+/** The same, with a logger such as `console`. */
+export function defineConfig(options: RuntimeOptions<AnyLogger>): RuntimeOptions<AnyLogger>;
+export function defineConfig(options: RuntimeOptions<AnyLogger>): RuntimeOptions<AnyLogger> {
   return options;
 }
 

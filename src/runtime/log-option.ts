@@ -5,6 +5,7 @@ import type { StateRow } from "../model/state/state-reader.ts";
 import { secureIds } from "../util/ids.ts";
 import type { NodeCore } from "./node-core.ts";
 import type { OwnParts } from "./node-parts.ts";
+import type { AnyLogger } from "./options/user-logger.ts";
 import type { RuntimeOptions } from "./options.ts";
 
 /** The rows of a state, and the entry through which it is applied. */
@@ -27,7 +28,7 @@ export interface ExternalLog {
 const CONNECTION_FIELDS = ["tls", "compression", "transport"];
 
 /** Returns the options with the defaults that `log` implies. @throws {InvalidArgumentError} for an option that it excludes. */
-export function withExternalLog(options: RuntimeOptions): RuntimeOptions {
+export function withExternalLog(options: RuntimeOptions<AnyLogger>): RuntimeOptions<AnyLogger> {
   const { log, encryption, raftHost = "inline", watchdog, cluster } = options;
   if (typeof log?.open !== "function") {
     // The value may be a URL with a password.

@@ -45,11 +45,11 @@ import {
   unquoted,
 } from "./options/option-expansion.ts";
 import {
+  type AnyLogger,
   adaptLogger,
   guardedLogger,
   isTextLogger,
   redactingLoggers,
-  type TextLogger,
 } from "./options/user-logger.ts";
 
 /** How long ended runs are retained. A run is deleted when either limit is reached. */
@@ -60,8 +60,8 @@ interface RetentionOptions {
   runs?: number | undefined;
 }
 
-/** Options of `WorkflowRuntime.open`. */
-export interface RuntimeOptions {
+/** Options of `WorkflowRuntime.open`. `L` is the type of `logger`: with `console`, write `RuntimeOptions<AnyLogger>`. */
+export interface RuntimeOptions<L = Logger> {
   /** Id of this node. The data directory is bound to it. @defaultValue "node-1" */
   nodeId?: string | undefined;
   /**
@@ -82,7 +82,7 @@ export interface RuntimeOptions {
   /** Functions that add metadata to starts and wrap the attempts of steps. The first is outermost. @defaultValue none */
   interceptors?: readonly Interceptor[] | undefined;
   /** Receives the log lines of the node: pino, winston, bunyan, `console` or the logger of NestJS. @defaultValue lines to stderr, see `logFormat` */
-  logger?: (Logger & ThisType<Logger>) | TextLogger | undefined;
+  logger?: L | undefined;
   /**
    * Minimum level of the default logger, of `console` and of the logger of NestJS; other loggers have their own. Audit lines for changes
    * made over HTTP are written at every level except "silent".
@@ -306,7 +306,7 @@ const LOG_METHODS = ["debug", "info", "warn", "error", "child"] as const;
  * @throws {InvalidArgumentError} naming the option, the accepted values and the actual value.
  */
 export function checkOptions(
-  options: RuntimeOptions | undefined,
+  options: RuntimeOptions<AnyLogger> | undefined,
   environment: Readonly<Record<string, string | undefined>>,
 ): CheckedOptions {
   const known = optionsObject("WorkflowRuntime.open", options, KEYS);
@@ -356,7 +356,10 @@ export function checkOptions(
  * Validates the options that control how runs are executed.
  * @throws {InvalidArgumentError} naming the option, the accepted values and the actual value.
  */
-export function checkExecution(options: RuntimeOptions, isProduction: boolean): ExecutionOptions {
+export function checkExecution(
+  options: RuntimeOptions<AnyLogger>,
+  isProduction: boolean,
+): ExecutionOptions {
   // Call sites and pino set properties of Error.
   if (Object.isFrozen(Error)) {
     const expected = "without --frozen-intrinsics";
@@ -421,7 +424,7 @@ function defaultResidentBytes(): number {
 }
 
 /** Validates the size limits, and makes frames large enough for the largest entry. */
-export function checkSizes(options: RuntimeOptions): ReplicaLimits {
+export function checkSizes(options: RuntimeOptions<AnyLogger>): ReplicaLimits {
   const [inFlightBytesMax, payloadBytesMax] = (
     ["inFlightBytesMax", "payloadBytesMax"] as const
   ).map((field) => (options[field] === undefined ? undefined : checkSize(field, options[field])));
@@ -506,11 +509,11 @@ function checkDataDir(
 
 /** If the directory belongs to a node that is literally called `${HOSTNAME}`, puts that id in place of its expansion. */
 function withStoredNodeId(
-  options: RuntimeOptions,
+  options: RuntimeOptions<AnyLogger>,
   dataDir: string,
   environment: Environment,
   warnings: string[],
-): RuntimeOptions {
+): RuntimeOptions<AnyLogger> {
   const nodeId =
     options.nodeId === undefined ? null : literalNodeId(dataDir, options.nodeId, environment);
   if (nodeId === null) return options;
@@ -537,7 +540,7 @@ function checkArray<T>(field: string, value: readonly T[] | undefined): readonly
  * except "silent", because a log without them would suggest that nothing was changed.
  */
 function checkLoggers(
-  { logger: input, logLevel, redactErrors }: RuntimeOptions,
+  { logger: input, logLevel, redactErrors }: RuntimeOptions<AnyLogger>,
   format: LogFormat,
   isProduction: boolean,
 ): Pick<CheckedOptions, "logger" | "userLogger" | "auditLogger" | "logLevel"> {
@@ -554,7 +557,7 @@ function checkLoggers(
 
 /** With a user's logger the format is "json". It still applies to the report of a stuck turn, which goes to stderr. */
 function checkLogFormat(
-  { logger, logFormat }: RuntimeOptions,
+  { logger, logFormat }: RuntimeOptions<AnyLogger>,
   environment: Environment,
 ): LogFormat {
   if (logger !== undefined) {
@@ -573,7 +576,7 @@ function checkLogFormat(
 }
 
 function checkLogger(
-  logger: RuntimeOptions["logger"],
+  logger: AnyLogger | undefined,
   logLevel: LogLevel | undefined,
   format: LogFormat,
 ): Logger {

@@ -7,6 +7,7 @@ import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { typeCopies, type ValueType, valueTypes } from "../model/values/value-types.ts";
 import { detached } from "../util/async-context.ts";
+import type { AnyLogger } from "./options/user-logger.ts";
 import { checkOptions, type RuntimeOptions } from "./options.ts";
 import { insideOf, type RuntimeInside, WorkflowRuntime } from "./workflow-runtime.ts";
 
@@ -17,12 +18,15 @@ interface Shared {
   registered: number;
   /** The types that were registered up to the last evaluation. */
   types: readonly ValueType[];
-  opened?: { readonly options: RuntimeOptions; readonly runtime: Promise<WorkflowRuntime> };
+  opened?: {
+    readonly options: RuntimeOptions<AnyLogger>;
+    readonly runtime: Promise<WorkflowRuntime>;
+  };
 }
 
 interface Evaluation {
   readonly number: number;
-  readonly options: RuntimeOptions;
+  readonly options: RuntimeOptions<AnyLogger>;
   /** The types that it has registered, whose classes its workflows use. */
   readonly types: readonly ValueType[];
 }
@@ -47,7 +51,9 @@ const UNCLEAR_TYPE =
  * ```
  */
 export function sharedRuntime(
-  options: RuntimeOptions | (() => RuntimeOptions | Promise<RuntimeOptions>) = {},
+  options:
+    | RuntimeOptions<AnyLogger>
+    | (() => RuntimeOptions<AnyLogger> | Promise<RuntimeOptions<AnyLogger>>) = {},
 ): () => Promise<WorkflowRuntime> {
   const holder = globalThis as { [SHARED_KEY]?: Shared };
   const shared = (holder[SHARED_KEY] ??= { evaluations: 0, registered: 0, types: [] });

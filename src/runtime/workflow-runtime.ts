@@ -30,6 +30,7 @@ import type { RestoreOptions } from "./backup.ts";
 import { type ClosingSignal, closeOnSignal } from "./host/closing-signals.ts";
 import { type ExecutionOptions, NodeCore } from "./node-core.ts";
 import { openCore, randomSeed } from "./node-parts.ts";
+import type { AnyLogger } from "./options/user-logger.ts";
 import { checkOptions, type RuntimeOptions } from "./options.ts";
 import { RunClient, type RunClientOptions } from "./run-client.ts";
 
@@ -183,7 +184,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
    * await using runtime = await WorkflowRuntime.open({ dataDir: "./data", workflows });
    * ```
    */
-  static async open(options?: RuntimeOptions): Promise<WorkflowRuntime> {
+  static async open(options?: RuntimeOptions<AnyLogger>): Promise<WorkflowRuntime> {
     const checked = checkOptions(options, process.env);
     for (const warning of checked.warnings) checked.logger.warn({ warning }, "check this option");
     const registry = new Registry(checked.logger);

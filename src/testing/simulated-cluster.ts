@@ -16,6 +16,7 @@ import { PAYLOAD_BYTES_MAX, RETENTION } from "../model/base/limits.ts";
 import type { Outcome } from "../model/commands/command.ts";
 import type { NodeCore } from "../runtime/node-core.ts";
 import { EVENT_NAMES, EventHub } from "../runtime/node-events.ts";
+import type { AnyLogger } from "../runtime/options/user-logger.ts";
 import { checkExecution, checkSizes } from "../runtime/options.ts";
 import { parseDuration } from "../util/duration.ts";
 import { SeededIds } from "../util/ids.ts";
@@ -90,7 +91,7 @@ export class SimulatedCluster {
   readonly interceptors: readonly Interceptor[];
   readonly payloadBytesMax: number;
   readonly members: ReadonlyMap<string, Member>;
-  readonly #options: TestRuntimeOptions;
+  readonly #options: TestRuntimeOptions<AnyLogger>;
   readonly #hooks: ClusterHooks;
   /** The groups of nodes that can reach each other. */
   #sides: readonly (readonly string[])[];
@@ -98,7 +99,11 @@ export class SimulatedCluster {
   #unsettledMs = 0;
   #isClosed = false;
 
-  constructor(nodeIds: readonly string[], options: TestRuntimeOptions, hooks: ClusterHooks = {}) {
+  constructor(
+    nodeIds: readonly string[],
+    options: TestRuntimeOptions<AnyLogger>,
+    hooks: ClusterHooks = {},
+  ) {
     const { workflows = [] } = options;
     const { logger } = testLoggers(options);
     const seed = checkSeed(options);

@@ -9,15 +9,17 @@ import type { GraphRegistry } from "../api/graph.ts";
 import type { CommandHandler } from "../api/node-commands.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
+import type { AnyLogger } from "../runtime/options/user-logger.ts";
 import { RunClient } from "../runtime/run-client.ts";
 import { type Duration, parseDuration, parseTimeLeft } from "../util/duration.ts";
+import type { Logger } from "../util/logger.ts";
 import type { SimulatedCluster } from "./simulated-cluster.ts";
 import { pumpedEvents } from "./test-pump.ts";
 import { graphOf, TEST_OPTIONS, type TestRuntimeOptions } from "./test-runtime.ts";
 import type { MockFn, MockOptions } from "./test-steps.ts";
 
 /** Options of a test cluster. Those of a test runtime apply to every node. */
-export interface TestClusterOptions extends TestRuntimeOptions {
+export interface TestClusterOptions<L = Logger> extends TestRuntimeOptions<L> {
   /** Number of nodes, 1 to 7. Their ids are `a`, `b`, `c` and so on. @defaultValue 3 */
   nodes?: number | undefined;
 }
@@ -71,7 +73,7 @@ export class TestCluster extends RunClient implements AsyncDisposable {
    * await using cluster = await TestCluster.open({ nodes: 5, workflows: [processOrder] });
    * ```
    */
-  static async open(options?: TestClusterOptions): Promise<TestCluster> {
+  static async open(options?: TestClusterOptions<AnyLogger>): Promise<TestCluster> {
     const known = [...TEST_OPTIONS.known, "nodes"];
     const { nodes = 3, ...others } = optionsObject("TestCluster.open", options, { known });
     if (!Number.isInteger(nodes) || nodes < 1 || nodes > NODE_IDS.length) {

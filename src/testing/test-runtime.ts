@@ -18,14 +18,19 @@ import { PAYLOAD_BYTES_MAX, RETENTION } from "../model/base/limits.ts";
 import type { TimingOptions } from "../replica/options.ts";
 import type { NodeCore } from "../runtime/node-core.ts";
 import { EVENT_NAMES, EventHub } from "../runtime/node-events.ts";
-import { adaptLogger, type Loggers, redactingLoggers } from "../runtime/options/user-logger.ts";
+import {
+  type AnyLogger,
+  adaptLogger,
+  type Loggers,
+  redactingLoggers,
+} from "../runtime/options/user-logger.ts";
 import { checkExecution, checkSizes, type RuntimeOptions } from "../runtime/options.ts";
 import { RunClient } from "../runtime/run-client.ts";
 import { MemoryDisk } from "../storage/memory-disk.ts";
 import { detached } from "../util/async-context.ts";
 import { type Duration, parseDuration, parseTimeLeft, timeToMs } from "../util/duration.ts";
 import { SeededIds } from "../util/ids.ts";
-import { silentLogger } from "../util/logger.ts";
+import { type Logger, silentLogger } from "../util/logger.ts";
 import { SeededRandom } from "../util/random.ts";
 import { Registry } from "../workflow/execution/registry.ts";
 import type { WaitingRun } from "../workflow/group.ts";
@@ -34,7 +39,7 @@ import { pumpedEvents, pumpedService, TestPump } from "./test-pump.ts";
 import { type MockFn, type MockOptions, TestSteps } from "./test-steps.ts";
 
 /** Options of a test runtime. Options that a runtime also has mean the same here. */
-export interface TestRuntimeOptions
+export interface TestRuntimeOptions<L = Logger>
   extends Pick<
     RuntimeOptions,
     | "workflows"
@@ -67,7 +72,7 @@ export interface TestRuntimeOptions
    */
   stepGrace?: Duration | undefined;
   /** Logger of the node. @defaultValue none */
-  logger?: RuntimeOptions["logger"];
+  logger?: L | undefined;
 }
 
 /** Names of the options. */
@@ -102,7 +107,7 @@ export const TEST_OPTIONS: { readonly known: readonly string[] } = {
 export function testLoggers({
   logger: input = silentLogger,
   redactErrors,
-}: TestRuntimeOptions): Loggers {
+}: TestRuntimeOptions<AnyLogger>): Loggers {
   if (input === silentLogger) return { logger: input, userLogger: input };
   const loggers = { logger: adaptLogger(input, "warn"), userLogger: adaptLogger(input, "info") };
   return redactingLoggers(loggers, redactErrors !== false);
@@ -126,7 +131,7 @@ interface Instance {
 
 /** The parts that survive a restart. */
 interface PersistentParts {
-  readonly options: TestRuntimeOptions;
+  readonly options: TestRuntimeOptions<AnyLogger>;
   readonly clock: TestClock;
   readonly disk: MemoryDisk;
   readonly steps: TestSteps;
@@ -205,7 +210,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
    * await using runtime = await TestRuntime.open({ workflows: [processOrder] });
    * ```
    */
-  static async open(options?: TestRuntimeOptions): Promise<TestRuntime> {
+  static async open(options?: TestRuntimeOptions<AnyLogger>): Promise<TestRuntime> {
     const parsed = optionsObject("TestRuntime.open", options, TEST_OPTIONS);
     const loggers = testLoggers(parsed);
     const seed = checkSeed(parsed);
@@ -402,7 +407,7 @@ export function graphOf(
 }
 
 /** Validates the option `seed`. */
-export function checkSeed({ seed = 1 }: TestRuntimeOptions): number {
+export function checkSeed({ seed = 1 }: TestRuntimeOptions<AnyLogger>): number {
   if (Number.isSafeInteger(seed)) return seed;
   const found = describeValue(seed);
   throw new InvalidArgumentError({ field: "seed", expected: "a whole number", found });

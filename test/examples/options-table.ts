@@ -35,7 +35,7 @@ const WORDS: Readonly<Record<string, string>> = {
   OpenWire: "[function](../reference/clusters.md#a-network-of-your-own)",
   AnyWorkflow: "workflows",
   ExternalLog: "`postgresLog(…)`; in a file, [a URL](configuration.md#a-log-in-postgresql)",
-  "(Logger & ThisType<Logger>) | TextLogger": "logger",
+  L: "logger",
   LogLevel: '`"debug"`, `"info"`, `"warn"`, `"error"`, `"silent"`',
   AbortSignal: "`AbortSignal`",
   StepOptions: "options of a step",

@@ -1,7 +1,13 @@
 /** Goal: the usual loggers get Raftwork's lines with their messages, fields and errors. test/packages/client-errors.full.ts has more of them. */
 import { Console } from "node:console";
 import { Writable } from "node:stream";
-import { defineWorkflow, type Logger, type RuntimeOptions, WorkflowRuntime } from "raftwork";
+import {
+  type AnyLogger,
+  defineWorkflow,
+  type Logger,
+  type RuntimeOptions,
+  WorkflowRuntime,
+} from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test, vi } from "vitest";
 import winston from "winston";
@@ -22,7 +28,7 @@ function streamTo(lines: string[]): Writable {
   return new Writable({ write });
 }
 
-async function runWith(options: RuntimeOptions): Promise<void> {
+async function runWith(options: RuntimeOptions<AnyLogger>): Promise<void> {
   const dataDir = temporaryDirectory();
   await using runtime = await WorkflowRuntime.open({ dataDir, workflows: [pay], ...options });
   await expect(runtime.runWorkflow(pay, undefined, { workflowId: "p" })).rejects.toThrow(

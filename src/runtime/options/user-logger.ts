@@ -10,6 +10,9 @@ export interface TextLogger {
   child?: undefined;
 }
 
+/** Any logger that a runtime accepts. */
+export type AnyLogger = (Logger & ThisType<Logger>) | TextLogger;
+
 type TextMethods = Partial<Record<LineLevel | "log" | "child", (text: string) => unknown>>;
 
 /** True for a logger that is called with one text. */
@@ -19,7 +22,7 @@ export function isTextLogger(logger: unknown): logger is TextLogger {
 }
 
 /** Returns a logger that writes to a user's. `level` is for a logger of text; the others have their own. */
-export function adaptLogger(logger: Logger | TextLogger, level: LogLevel): Logger {
+export function adaptLogger(logger: AnyLogger, level: LogLevel): Logger {
   if (isTextLogger(logger)) {
     const methods = logger as object as TextMethods;
     return defaultLogger(level, "text", (at, text) => {
