@@ -5,7 +5,7 @@ import type { WorkflowRun } from "../api/run.ts";
 import type { StreamPart } from "../api/streams.ts";
 import { APPROVALS_VARIABLE } from "../model/base/names.ts";
 import { type OpenApproval, requestsIn } from "./approvals.ts";
-import { asJson } from "./tool-calls.ts";
+import { asJson, parseInput } from "./tool-calls.ts";
 import { isRefusal } from "./tools.ts";
 import type { UiChunk } from "./ui-chunks.ts";
 
@@ -14,6 +14,17 @@ const NO_RESULT = "The call was interrupted, and its result is unknown.";
 const NOT_RUN = "The call was stopped, and did not run.";
 /** A page does not learn of a decision by another page or by a signal. */
 const NOT_DECIDED = "The call did not run, unless it was approved elsewhere.";
+
+const RESET: UiChunk = { type: "reset-step" };
+
+/** False if the installed SDK rejects `reset-step`, as `ai` 6 does. The page is taken to have the same version. */
+export function sdkCanRetract(): Promise<boolean> {
+  return import("ai")
+    .then(
+      async ({ uiMessageChunkSchema }) => (await parseInput(uiMessageChunkSchema, RESET)) !== null,
+    )
+    .catch(() => true); // A process that only serves responses needs no SDK.
+}
 
 /** A tool call that the client knows. */
 interface Call {
@@ -33,6 +44,7 @@ export class MessageChunks {
   readonly calls: Map<unknown, Call> = new Map();
   /** True if the client may have parts of this message from an earlier run. */
   readonly #mayContinue: boolean;
+  readonly #canRetract: boolean;
   /** The step that wrote the last `start-step`, and the ids of its calls. */
   #step = { key: "", isFinished: true, isEmpty: true, calls: new Set<unknown>() };
   /** Steps whose place another one has taken. */
@@ -42,7 +54,8 @@ export class MessageChunks {
   /** Those that were never decided. */
   #undecided: OpenApproval[] = [];
 
-  constructor(mayContinue: boolean) {
+  constructor(mayContinue: boolean, { canRetract = true }: { canRetract?: boolean } = {}) {
+    this.#canRetract = canRetract;
     this.#mayContinue = mayContinue;
   }
 
@@ -82,10 +95,10 @@ export class MessageChunks {
       past.push(part);
     }
     const chunks: UiChunk[] = [];
-    for (const chunk of past.flatMap((part) => this.handle(part))) {
+    for (const chunk of past.flatMap((part) => this.#handle(part))) {
       const isReset = chunk.type === "reset-step";
       const start = isReset ? chunks.findLastIndex(({ type }) => type === "start-step") : -1;
-      if (start < 0) chunks.push(chunk);
+      if (start < 0) chunks.push(...forClient(chunk));
       else chunks.length = start + 1;
     }
     return chunks;
@@ -93,6 +106,10 @@ export class MessageChunks {
 
   /** Returns the chunks for one part; none if it was handled before. */
   handle(part: StreamPart<UiChunk>): UiChunk[] {
+    return this.#handle(part).flatMap(forClient);
+  }
+
+  #handle(part: StreamPart<UiChunk>): UiChunk[] {
     if (part.offset < this.offset) return [];
     this.offset = part.offset + 1;
     if (part.type === "reset") return part.step === this.#step.key ? this.#reset(part.step) : [];
@@ -154,10 +171,16 @@ export class MessageChunks {
   /** The client keeps everything up to the last `start-step`, so step `key` continues from there. */
   #reset(key: string): UiChunk[] {
     const { isEmpty, calls, key: previous } = this.#step;
+    const closed = this.open()
+      .filter(({ chunk }) => calls.has(chunk["toolCallId"]))
+      .map((call) => this.close(call));
     for (const id of calls) this.calls.delete(id);
     this.#replaced.add(previous);
     this.#start(key);
-    return isEmpty ? [] : [{ type: "reset-step" }];
+    if (isEmpty) return [];
+    // After a retry, a page of `ai` 6 relies on its error to reconnect.
+    if (this.#canRetract || key === previous) return [RESET];
+    return [{ ...RESET, instead: [...closed, { type: "finish-step" }, { type: "start-step" }] }];
   }
 
   #start(key: string): void {
@@ -180,6 +203,11 @@ export class MessageChunks {
         : chunk,
     ];
   }
+}
+
+/** Replaces a `reset-step` that the client would reject by the chunks that end the partial response. */
+function forClient(chunk: UiChunk): UiChunk[] {
+  return (chunk.type === RESET.type && (chunk["instead"] as UiChunk[] | undefined)) || [chunk];
 }
 
 /** Returns `message` with the parts that the stream has so far. `isOver` selects, by their tool's name, the open calls that get no result. */

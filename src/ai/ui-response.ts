@@ -14,7 +14,7 @@ import {
 } from "../model/base/names.ts";
 import { type Approval, type OpenApproval, requestsIn } from "./approvals.ts";
 import type { UiChunk } from "./ui-chunks.ts";
-import { MessageChunks } from "./ui-message.ts";
+import { MessageChunks, sdkCanRetract } from "./ui-message.ts";
 
 /** Options of `uiResponse`. */
 export interface UiResponseOptions {
@@ -207,7 +207,7 @@ async function* messageOf(
   let { state } = options;
   yield { type: "start", messageId: messageId ?? nameOf(state) };
   const abortSignal = reads.signal;
-  const message = new MessageChunks(messageId !== undefined);
+  const message = new MessageChunks(messageId !== undefined, { canRetract: await sdkCanRetract() });
   const parts = (follow: boolean) =>
     run.stream<UiChunk>(stream, { from: message.offset, follow, abortSignal });
   const end = async (): Promise<UiChunk[] | null> => {

@@ -25,7 +25,7 @@ export interface Sdk {
 // Each version emits process warnings about features that only the other one deprecates.
 globalThis.AI_SDK_LOG_WARNINGS = false;
 
-const ALL_SDKS: readonly Sdk[] = [
+export const ALL_SDKS: readonly Sdk[] = [
   { name: "ai 7", ai: ai7, mock: (answer) => new MockLanguageModelV4(methods(answer)) },
   {
     name: "ai 6",
