@@ -5,6 +5,9 @@
  * Invariant: a tool never executes with an input that its current schema rejects.
  */
 import { isDeepStrictEqual } from "node:util";
+import { ContextMisuseError } from "../errors/index.ts";
+import { systemScheduler } from "../util/scheduler.ts";
+import { watchRejections } from "../workflow/execution/rejection-watch.ts";
 import type { ContentPart, ModelCall, ModelResponse, ToolMode, Verdict } from "./model-spec.ts";
 
 /** A call that the SDK is about to pass to `execute`. */
@@ -50,6 +53,8 @@ export class ToolCalls {
 
   /** Adds the verdicts to a response, within the model's step. */
   async record(call: ModelCall, response: ModelResponse): Promise<ModelResponse> {
+    // An interceptor may return anything. An error here would have the model called again.
+    if (!Array.isArray(response?.content)) return response;
     const offered = this.#offered(call);
     const verdictOf = async ({ toolName, input }: ContentPart): Promise<Verdict | null> => {
       const tool = offered.get(toolName);
@@ -147,6 +152,7 @@ type Validate = (input: unknown) => unknown;
 interface Schema {
   readonly "~standard"?: { readonly validate: Validate };
   readonly validate?: Validate;
+  readonly safeParseAsync?: (input: unknown) => Promise<{ success: boolean; data?: unknown }>;
 }
 
 /** Returns the input after the schema's defaults and transforms; null if the schema rejects it. */
@@ -154,10 +160,22 @@ export async function parseInput(inputSchema: unknown, input: unknown): Promise<
   if (input === undefined) return null;
   const isLazy = typeof inputSchema === "function" && !("~standard" in inputSchema);
   const schema = (isLazy ? inputSchema() : inputSchema) as Schema | undefined;
+  // Zod's `validate` calls an async refinement twice, and leaves the first rejection unhandled.
+  if (schema?.safeParseAsync !== undefined) {
+    const { success, data } = await schema.safeParseAsync(input).catch(rethrowFirst);
+    return success ? { value: data } : null;
+  }
   const validator = schema?.["~standard"] ?? schema;
   if (validator?.validate === undefined) return { value: input };
   const { issues, success, value } = (await validator.validate(input)) as Record<string, unknown>;
   return issues !== undefined || success === false ? null : { value };
+}
+
+/** Within a step, every refinement that uses the context rejects. Zod handles only the first, and the others would end the process. */
+function rethrowFirst(error: unknown): never {
+  const isMisuse = (reason: unknown): boolean => reason instanceof ContextMisuseError;
+  if (isMisuse(error)) systemScheduler.setImmediate(watchRejections(isMisuse));
+  throw error;
 }
 
 /** Returns a value as a browser gets it, or `fallback` if JSON cannot express it. */
