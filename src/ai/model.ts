@@ -1,6 +1,7 @@
 /** Makes each call of a model a step. The SDK gets a proxy, which calls the user's model within the step. */
 
 import type { StepContext, StepOptions, WorkflowContext } from "../api/context.ts";
+import { layeredStep } from "../api/interceptors.ts";
 import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
 import { matchesError } from "../model/failure.ts";
@@ -152,8 +153,7 @@ class ModelCalls {
     const withModel = async (step: StepContext, model: AnyModel): Promise<ModelResponse> => {
       try {
         const prepared = await this.#prepareCall(model, step, call);
-        const response = storedResponse(await invoke(model, prepared, step));
-        return support.rules.recordsToolCalls ? await toolCalls.record(call, response) : response;
+        return storedResponse(await invoke(model, prepared, step));
       } catch (error) {
         throw providerFailure(withAdvice(error), { options: this.#options, attempt: step.attempt });
       }
@@ -161,12 +161,17 @@ class ModelCalls {
     const attempt = Object.assign((step: StepContext) => withModel(step, this.#model), {
       withModel,
     });
+    // An interceptor may change the calls of a response, or return a cached one.
+    const recording = layeredStep(
+      attempt,
+      (next) => async (step) => toolCalls.record(call, await next(step)),
+    );
     if (this.#stream !== undefined) support.countWriter(this.#stream, 1);
     // No further `await` for a response without verdicts: it would change the order in which concurrent agents create their steps.
     try {
       const response = await context.step(
         this.#name,
-        attempt,
+        support.rules.recordsToolCalls ? recording : attempt,
         withoutValue({ ...providerStep(this.#options) }),
       );
       usage.add(response.usage);

@@ -1,6 +1,7 @@
 /** Makes each call of a tool a step, after an approval if the tool requires one. */
 import type { ToolSet } from "ai";
-import type { StepContext, StepOptions, WorkflowContext } from "../api/context.ts";
+import type { StepContext, StepFn, StepOptions, WorkflowContext } from "../api/context.ts";
+import { layeredStep } from "../api/interceptors.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
 import { InvalidArgumentError, NonRetryableError, StepFailedError } from "../errors/index.ts";
 import type { AgentSupport } from "../workflow/execution/context/agent-support.ts";
@@ -251,7 +252,7 @@ class ToolCall {
     if (verdict !== null && verdict.approval !== "function") return verdict.approval;
     // A tool that is not a step must start at once: the next call's function may read what it changes.
     if (verdict?.isStep !== true) return this.#isGated;
-    return context.step(`check ${name}`, () => this.#isGated, REPEATABLE);
+    return internalStep(context, `check ${name}`, () => this.#isGated);
   }
 
   request(): OpenApproval {
@@ -283,26 +284,37 @@ class ToolCall {
         ?.value;
     // Decided once, because an attempt may change its input.
     let isAllowed: boolean | undefined;
-    const run = async (step: StepContext): Promise<unknown> => {
-      const { idempotencyKey } = earlier ?? step;
-      const mayHaveRun = earlier?.mayHaveRun === true || (stepOptions !== null && step.attempt > 1);
-      const changed = mayHaveRun ? CHANGED_IN_FLIGHT : CHANGED;
-      if (this.#recorded?.isRejected === true) throw new NonRetryableError(changed);
-      isAllowed ??=
-        decision === null
-          ? !this.#isGated
-          : await isApprovedInput({ input, shown: decision.shown }, parse);
-      step.abortSignal.throwIfAborted();
-      if (isAllowed) return stepOptions === null ? null : this.#attempt(step, idempotencyKey);
-      // Nodes of earlier releases could not replay a second request, so the model has to make it.
-      if (!support.rules.recordsToolCalls || approvalCount >= APPROVALS_MAX)
-        throw new NonRetryableError(changed);
-      const dynamic = this.#tool["type"] === "dynamic";
-      await this.#writer?.input(step, { toolName: name, input, dynamic });
-      return { [ASK_AGAIN]: { idempotencyKey, mayHaveRun, approvalCount } satisfies EarlierSteps };
-    };
-    if (stepOptions !== null) return context.step(name, run, stepOptions);
-    return context.step(`check ${name}`, run, REPEATABLE);
+    const checked =
+      (next: StepFn<unknown>) =>
+      async (step: StepContext): Promise<unknown> => {
+        const { idempotencyKey } = earlier ?? step;
+        const mayHaveRun =
+          earlier?.mayHaveRun === true || (stepOptions !== null && step.attempt > 1);
+        const changed = mayHaveRun ? CHANGED_IN_FLIGHT : CHANGED;
+        if (this.#recorded?.isRejected === true) throw new NonRetryableError(changed);
+        isAllowed ??=
+          decision === null
+            ? !this.#isGated
+            : await isApprovedInput({ input, shown: decision.shown }, parse);
+        step.abortSignal.throwIfAborted();
+        if (isAllowed) return unreserved(await next(step));
+        // Nodes of earlier releases could not replay a second request, so the model has to make it.
+        if (!support.rules.recordsToolCalls || approvalCount >= APPROVALS_MAX)
+          throw new NonRetryableError(changed);
+        const dynamic = this.#tool["type"] === "dynamic";
+        await this.#writer?.input(step, { toolName: name, input, dynamic });
+        return {
+          [ASK_AGAIN]: { idempotencyKey, mayHaveRun, approvalCount } satisfies EarlierSteps,
+        };
+      };
+    if (stepOptions === null)
+      return internalStep(
+        context,
+        `check ${name}`,
+        checked(() => null),
+      );
+    const attempt = (step: StepContext) => this.#attempt(step, (earlier ?? step).idempotencyKey);
+    return context.step(name, layeredStep(attempt, checked), stepOptions);
   }
 
   /** True if this result of `step` calls for another approval. */
@@ -314,10 +326,10 @@ class ToolCall {
   /** Writes an outcome that would otherwise appear with the next model call. The SDK's client posts a decision only when it has all outcomes. */
   show(write: (writer: ToolOutputWriter, step: StepContext) => Promise<void>): Promise<void> {
     const { context, name } = this.#settings;
-    return context.step(
+    return internalStep(
+      context,
       `show ${name}`,
       (step) => this.#writer && write(this.#writer, step),
-      REPEATABLE,
     );
   }
 
@@ -329,9 +341,7 @@ class ToolCall {
       const options = { ...this.#options, abortSignal, idempotencyKey, step };
       const result = this.#tool.execute?.(this.#input, options);
       const output = await finalOutput(result, (value) => this.#writer?.preview(step, value));
-      // Data from outside must not pass for a request to run the tool again.
-      if (ASK_AGAIN in Object(output))
-        throw new NonRetryableError(`${ASK_AGAIN} is a reserved field`);
+      unreserved(output);
       await this.#writer?.output(step, output);
       return output;
     } catch (error) {
@@ -345,6 +355,21 @@ class ToolCall {
       timer?.stop();
     }
   }
+}
+
+/** Runs a step that interceptors and mocks do not see. */
+function internalStep<T>(context: WorkflowContext, name: string, fn: StepFn<T>): Promise<T> {
+  return context.step(
+    name,
+    layeredStep(fn, () => fn),
+    REPEATABLE,
+  );
+}
+
+/** Returns `output`. @throws if it would pass for a request to run the tool again. */
+function unreserved(output: unknown): unknown {
+  if (ASK_AGAIN in Object(output)) throw new NonRetryableError(`${ASK_AGAIN} is a reserved field`);
+  return output;
 }
 
 /**

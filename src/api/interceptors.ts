@@ -32,6 +32,21 @@ export interface Interceptor {
 /** Returns a step function that calls `fn` through the interceptors. */
 export type StepWrapper = (fn: StepFn<unknown>) => StepFn<unknown>;
 
+/** A step function of which interceptors and mocks get only the part `inner`. */
+export type LayeredStep<T = unknown> = StepFn<T> & {
+  readonly layers?: { readonly inner: StepFn<unknown>; readonly outer: StepWrapper };
+};
+
+/** Returns a step function whose part `outer` runs outside the interceptors, so that they cannot change what it decides. */
+export function layeredStep<T>(
+  inner: StepFn<T>,
+  outer: (next: StepFn<T>) => StepFn<T>,
+): LayeredStep<T> {
+  const fn = outer(inner);
+  const layers = { inner, outer: outer as StepWrapper };
+  return Object.assign((step: StepContext) => fn(step), { layers });
+}
+
 /** Returns a copy of the option `interceptors`. @throws {InvalidArgumentError} */
 export function checkInterceptors(
   field: string,

@@ -2,7 +2,7 @@
 
 import type { StepFn } from "../../api/context.ts";
 import type { AnyWorkflowFn } from "../../api/definition.ts";
-import type { StepWrapper } from "../../api/interceptors.ts";
+import type { LayeredStep, StepWrapper } from "../../api/interceptors.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import type { Logger } from "../../util/logger.ts";
@@ -154,9 +154,12 @@ export function intercepted(
   if (work.type !== "step" || work.isGraphNode === true) return options;
   const { interceptStep, wrapStep = UNWRAPPED } = settings;
   // The steps of the built-in schedule workflow are not the application's code, so its interceptors must not see them.
-  const wrap = run.workflowName === SCHEDULE_WORKFLOW ? UNWRAPPED : wrapStep;
+  let wrap = run.workflowName === SCHEDULE_WORKFLOW ? UNWRAPPED : wrapStep;
+  const { layers } = work.fn as LayeredStep;
+  if (layers !== undefined) wrap = (inner) => layers.outer(wrapStep(inner));
+  const fn = layers?.inner ?? work.fn;
   return {
     ...options,
-    work: { ...work, fn: interceptStep?.(name, work.fn, wrap, work.undoes) ?? wrap(work.fn) },
+    work: { ...work, fn: interceptStep?.(name, fn, wrap, work.undoes) ?? wrap(fn) },
   };
 }

@@ -2,6 +2,7 @@
 import type { ChatState, UIMessage } from "ai";
 import {
   defineWorkflow,
+  type Interceptor,
   type WorkflowClient,
   type WorkflowContext,
   type WorkflowRun,
@@ -90,7 +91,7 @@ export function routes(runtime: WorkflowClient, runs: WorkflowRun[] = []) {
 }
 
 export async function openChat(
-  sdk: Sdk & { replay?: "always" | "onEviction" },
+  sdk: Sdk & { replay?: "always" | "onEviction"; interceptors?: Interceptor[] },
   agent: Agent,
   signal?: string,
 ) {
@@ -101,6 +102,7 @@ export async function openChat(
   const runtime = await TestRuntime.open({
     ...code(agent),
     replay: sdk.replay,
+    interceptors: sdk.interceptors,
     logger,
     stepGrace: "2ms",
   });
