@@ -52,6 +52,7 @@ for (const [seed, name] of [
   [902_053, "a fork whose calls have shifted stays blocked at its extra round"],
   [1721, "a fork that is terminated as it reaches a mismatch counts as blocked"],
   [1783, "a marker that skips a step in flight passes its idempotency key to the next of its name"],
+  [930_264, "a fork handles an update once if it was cancelled before its step started"],
 ] as const) {
   slowTest(`${name} (--seed ${seed})`, async () => {
     expect((await outcomeOf(seed)).violations).toEqual([]);

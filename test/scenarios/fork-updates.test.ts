@@ -3,7 +3,8 @@
  * a payment is cancelled at several points; one node and three, in every mode.
  */
 import { type AnyWorkflow, defineQueue, defineWorkflow, type WorkflowContext } from "raftwork";
-import { expect } from "vitest";
+import { TestRuntime } from "raftwork/testing";
+import { expect, test as plainTest } from "vitest";
 import { errorOf } from "../support/promises.ts";
 import { describeModes, MODES, openIn, type ScenarioRuntime } from "./modes.ts";
 
@@ -18,6 +19,21 @@ function account(exclusive: boolean, pay: Pay): AnyWorkflow {
     ctx.onSignal("busy", { exclusive, handle: (scoped) => scoped.sleep("1m") });
     await ctx.waitForSignal("renew");
     return ctx.continueAsNew(undefined);
+  });
+}
+
+/** An account whose handler changes the state before its step. */
+function till(options: { exclusive: boolean; validate?: () => void }): AnyWorkflow {
+  return defineWorkflow({ name: "account", version: 1 }, async (ctx) => {
+    let paid = 0;
+    const handle = async (scoped: WorkflowContext, amount: unknown): Promise<string> => {
+      paid += amount as number;
+      return scoped.step("debit", () => "paid");
+    };
+    ctx.onUpdate("pay", { ...options, handle });
+    ctx.onSignal("tip", () => void (paid += 1));
+    ctx.onQuery("paid", () => paid);
+    await ctx.waitForSignal("close");
   });
 }
 
@@ -251,6 +267,19 @@ describeModes(MODES, (mode, test) => {
       expect(debits).toEqual([3]);
     });
 
+    test(`a repeated ${kind} update counts once in the fork of a run that was cancelled in a pause`, async () => {
+      await using runtime = await openIn(mode, [till({ exclusive })]);
+      const run = await runtime.startWorkflow("account", undefined, { workflowId: "a" });
+      await run.pause();
+      await send(runtime, 30);
+      await run.signal("tip");
+      await cancel(runtime);
+      await runtime.sleep("1m");
+      const fork = await run.fork();
+      expect(await outcome(runtime, 30)).toBe("paid");
+      expect(await fork.query("paid")).toBe(31);
+    });
+
     test(`${kind} updates with a kept step go on, and a retry gets the result`, async () => {
       const effects: string[] = [];
       const workflow = account(exclusive, async (ctx, amount) => {
@@ -319,3 +348,20 @@ describeModes(MODES, (mode, test) => {
     expect(effects).toEqual(["charge", "refund", "charge"]);
   });
 });
+
+plainTest(
+  "a repeated update counts once in a fork if it was cancelled just before its step started",
+  async () => {
+    const workflows = [till({ exclusive: true, validate: () => {} })];
+    await using runtime = await TestRuntime.open({ workflows });
+    const run = await runtime.startWorkflow("account", undefined, { workflowId: "a" });
+    await send(runtime, 30);
+    // The query delays the cancellation until the validator has decided.
+    await run.query("paid");
+    await cancel(runtime);
+    await runtime.sleep("1m");
+    const fork = await run.fork();
+    await outcome(runtime, 30);
+    expect(await fork.query("paid")).toBe(30);
+  },
+);

@@ -57,6 +57,8 @@ export interface EventSummary {
   readonly hasHeartbeat: boolean;
   /** Status of an ended child, outcome of a call to another run, "patched" for a marker that was true, or "refused" for a validator that threw; otherwise null. */
   readonly outcome: string | null;
+  /** For a Cancel, the seq from which a pause or a continue-as-new had deferred the events. */
+  readonly heldFrom: number | undefined;
   /** Name of a signal or an update; otherwise empty. */
   readonly name: string;
   /** The request id of an Update or UpdateCompleted as a string, which pairs the two events; otherwise empty. */
@@ -112,6 +114,7 @@ export function summarize(
     failure: failureIn(end ?? command),
     ...failedAttemptIn(command),
     outcome: outcomeIn(command),
+    heldFrom: type === "Cancel" ? command.heldFrom : undefined,
     name: command.type === "Signal" || command.type === "Update" ? command.name : "",
     request: isUpdate ? command.requestId.join() : "",
     updateId: command.type === "Update" ? command.requestId : null,

@@ -395,7 +395,7 @@ function resumption(source: ForkSource, choices: Choices): Resumption {
     hasThrown: cause === null && source.status === "failed",
     handled,
   });
-  let place = failedAt;
+  let place = beforeDeferredUpdates(source, failedAt);
   const counted = new Set<UndoneSaga>();
   for (let added = failing; ; ) {
     for (const saga of added) {
@@ -420,6 +420,21 @@ function resumption(source: ForkSource, choices: Choices): Resumption {
   const keeps = keeper(source, choices, { again, failedAt, place });
   const undecided = afterFailure.filter((key) => !again.has(key));
   return { place, failedAt, keeps, renewed, afterFailure: undecided };
+}
+
+/**
+ * Moves the fork point before the updates that were deferred until the cancellation failed them, so that the fork leaves them out. Their
+ * ids are free: if their handlers were replayed, a repeat would change the workflow's state a second time.
+ */
+function beforeDeferredUpdates(source: ForkSource, failedAt: number): number {
+  const { events, copiedThrough } = source;
+  const heldFrom = events[failedAt]?.heldFrom;
+  if (heldFrom === undefined) return failedAt;
+  const answers = [...droppedUpdates(source, failedAt, () => false).answers.keys()];
+  const failed = new Set(answers.flatMap(({ failure, request }) => (failure ? [request] : [])));
+  const deferred = events.slice(Math.max(heldFrom, copiedThrough + 1), failedAt);
+  const first = deferred.find(({ type, request }) => type === "Update" && failed.has(request));
+  return first?.seq ?? failedAt;
 }
 
 /**

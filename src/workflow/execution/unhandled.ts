@@ -27,6 +27,11 @@ export class TakenMessages {
   forkedTurn = -1;
   /** Seqs of the messages whose handlers have thrown a cancellation. They stay unhandled even if the work of later turns has started. */
   readonly cancelled: Set<number> = new Set();
+  /**
+   * Seqs of the updates that were answered after the run's cancellation. A fork replays what their handlers changed in memory and then
+   * stops them, so a repeat would make that change twice.
+   */
+  readonly answered: Set<number> = new Set();
 
   taken(seq: number, turn: number): void {
     if (this.#newest?.turn === turn) this.#newest.seqs.push(seq);
@@ -81,8 +86,10 @@ export function verdictOf(
   const [unhandled, unknown] = [[...unhandledIn(executor), unseen], [] as SeqRange[]];
   const unknownThrough = Math.max(inheritedThrough, operations.messages?.forkedTurn ?? -1);
   // The result of a completed run may depend on any message that the function got, so all of those count as handled.
-  for (const { seq, turn } of isCompleted ? [] : (operations.messages?.unstarted() ?? []))
-    (turn > unknownThrough ? unhandled : unknown).push(rangeOf(seq));
+  for (const { seq, turn } of isCompleted ? [] : (operations.messages?.unstarted() ?? [])) {
+    if (turn <= unknownThrough) unknown.push(rangeOf(seq));
+    else if (!operations.messages?.answered.has(seq)) unhandled.push(rangeOf(seq));
+  }
   return { unhandled, unknown };
 }
 

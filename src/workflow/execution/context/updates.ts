@@ -204,7 +204,7 @@ async function outcomeOf(
 async function answer(
   executor: ContextHost,
   scope: Scope,
-  { name, number, requestId, outcome }: ReceivedSignal & { readonly outcome: Outcome },
+  { seq, name, number, requestId, outcome }: ReceivedSignal & { readonly outcome: Outcome },
   thrown: Thrown | undefined,
 ): Promise<void> {
   const operation = executor.create({
@@ -223,6 +223,8 @@ async function answer(
   } catch {
     // A committed failure is for the update's caller, and must not fail the run.
   }
+  const { root, messages } = executor.operations;
+  if (root.cancelledBy !== null) messages?.answered.add(seq);
   if (thrown && thrown.answered === undefined) executor.call.throws?.all.delete(thrown);
 }
 
