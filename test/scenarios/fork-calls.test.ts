@@ -713,6 +713,24 @@ describeModes(MODES, (mode, test) => {
     expect(story.text).toBe("charge, refund");
   });
 
+  test("fork: repeats error handling that a fork which only finished the clean-up had kept", async () => {
+    const story = new Story("ship", "refund");
+    const compensate = (_result: unknown, step: StepContext) => void story.act("refund")(step);
+    await using _ = await story.fail(mode, async (ctx) => {
+      try {
+        await ctx.saga("order", async (saga) => {
+          await saga.step("charge", story.act("charge"), { ...ONCE, compensate });
+          await story.step(saga, "ship");
+        });
+      } finally {
+        await story.step(ctx, "unlock", { afterFailure: "repeat" });
+      }
+    });
+    expect(await story.repair()).toBe("failed");
+    expect(await story.fork()).toBe("completed");
+    expect(story.text).toBe("charge, unlock, refund, charge, ship, unlock");
+  });
+
   test("fork: still owes the later compensations if it ends before it reaches them", async () => {
     const story = new Story("ship", "refund");
     const compensate = async (_result: unknown, step: StepContext): Promise<void> => {

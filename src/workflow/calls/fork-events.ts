@@ -37,6 +37,8 @@ export interface EventSummary {
   readonly after: number;
   readonly follows: number | null;
   readonly seenThrough: number;
+  /** The recorded `seenThrough`, also of a kept outcome, as a seq of the run that produced it; -1 if there is none. */
+  readonly seenByProducer: number;
   /** For a compensation, the keys of the steps that it undoes, or an `UNDOES_` constant if they are unknown. Null for other events. */
   readonly undoes: readonly string[] | null;
   readonly isGate: boolean;
@@ -105,6 +107,7 @@ export function summarize(
     after: own?.after ?? seq - 1,
     follows: own?.follows ?? null,
     seenThrough: own?.seenThrough ?? seq - 1,
+    seenByProducer: facts?.seenThrough ?? -1,
     undoes: facts?.undoes === undefined ? null : [facts.undoes],
     isGate: facts?.isGate === true,
     afterFailure: facts?.afterFailure,

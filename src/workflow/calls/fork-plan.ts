@@ -521,7 +521,7 @@ function callsAfter(
     if (!isEffect(event) || isCompensation(event) || event.isGate) continue;
     const isHandling = hasThrown && seq >= failedAt && event.afterFailure === "repeat";
     const isAfter = event.isForeign
-      ? unreached.has(key)
+      ? unreached.has(key) || handlesCopiedFailure(event, events[failedAt])
       : seenThrough >= failedAt && !handled.has(seenThrough);
     if (!isAfter && !isHandling) continue;
     if ((event.afterFailure ?? choices.afterFailure) === "repeat") {
@@ -530,6 +530,12 @@ function callsAfter(
     } else if (event.afterFailure === undefined) afterFailure.push(key);
   }
   return { again, renewed, afterFailure };
+}
+
+/** True for error handling that a fork kept while it finished a clean-up. That fork copied the failure, so its seq is unchanged. */
+function handlesCopiedFailure(kept: EventSummary, failure: EventSummary | undefined): boolean {
+  if (kept.afterFailure !== "repeat" || failure === undefined || failure.isForeign) return false;
+  return kept.runId?.join() === failure.runId?.join() && kept.seenByProducer >= failure.seq;
 }
 
 /** Returns which of the events after the fork point are kept. `again` has the keys of the operations that run again. */
