@@ -141,6 +141,8 @@ class Driver {
   readonly #root: WorkflowRun;
   /** Names of the runs that are blocked forks, or wait for one. */
   readonly #stuck = new Set<string>();
+  /** Names of the blocked forks that the next fork has terminated, which starts no `onFailure`. */
+  readonly #replaced = new Set<string>();
   /** The restart of a killed node of a cluster, which goes on beside the next actions. */
   #restarted: Promise<void> = Promise.resolve();
   #parks = false;
@@ -336,11 +338,12 @@ class Driver {
       afterFailure: from === undefined ? answer : undefined,
     } as const;
     ledger.write(`fork of ${runName(run)} with ${JSON.stringify(options)}`);
-    await this.#root.fork(options).catch((error: Error) => {
+    const fork = await this.#root.fork(options).catch((error: Error) => {
       if (error.name !== "ForkRefusedError") throw error;
       ledger.refusedForks += 1;
       ledger.write(error.message);
     });
+    if (fork !== undefined && run.status === "running") this.#replaced.add(runName(run));
   }
 
   /** Waits for the end of the root. */
@@ -427,11 +430,11 @@ class Driver {
   }
 
   #checkReports({ onFailure }: Program): void {
-    const { runs, reported, blockedForks } = this.#ledger;
+    const { runs, reported } = this.#ledger;
     const due = runs
       .filter(({ workflowName }) => onFailure && /^(workflow|child|graph)\d/.test(workflowName))
       .filter(({ status }) => ["failed", "timedOut", "terminated"].includes(status))
-      .filter((run) => !blockedForks.has(runName(run)))
+      .filter((run) => !this.#replaced.has(runName(run)))
       .map((run) => `${runName(run)} ${run.status}`);
     const [expected, seen] = [due, [...reported.values()]].map((ends) => ends.toSorted().join());
     if (seen !== expected)

@@ -142,8 +142,13 @@ class EntityOracle {
     const { id } = sent;
     const holders = rest.runs.filter((one) => indexIn(one, id) >= 0);
     // A fork has the event of a cancelled update, but drops it.
-    const isDropped =
-      sent.errors.has("ERR_CANCELLED") && (holders.at(-1)?.forkedFrom ?? null) !== null;
+    // If a fork was cancelled, the sender may have left with the end of the run before it.
+    const isCancelled =
+      sent.errors.has("ERR_CANCELLED") ||
+      (sent.send.type === "update" &&
+        sent.errors.has("ERR_RUN_ENDED") &&
+        holders.some((one) => one.forkedFrom !== null && one.status === "cancelled"));
+    const isDropped = isCancelled && (holders.at(-1)?.forkedFrom ?? null) !== null;
     const run =
       (isDropped ? holders.findLast((one) => hasCutShort(one, id)) : undefined) ?? holders.at(-1);
     const isTurnedAway = sent.errors.has("ERR_HANDLER_NOT_FOUND");

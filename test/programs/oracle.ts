@@ -280,9 +280,15 @@ const CHECKS: Readonly<Record<string, Check>> = {
     const hasFailed = last.status === "failed" && !ledger.notesOf(last).hasFailedHandler;
     for (const { id, name, answer } of ledger.messages) {
       const count = runs.filter((run) => ledger.notesOf(run).handled.has(id)).length;
+      // A fork that only retries a compensation keeps the timeout of the last wait, so a vote can arrive after it.
+      const sentAt = last.history.findIndex(({ type, value }) => type === "Signal" && value === id);
+      const timedOutAt = last.history.findLastIndex(
+        ({ type, key }) => type === "TimerFired" && key?.startsWith(`signal:${name}#`),
+      );
+      const isLate = last.forkedFrom !== null && timedOutAt >= 0 && sentAt > timedOutAt;
       // Notes stay buffered until the function returns.
       const isDue = VOTES.includes(name)
-        ? ledger.notesOf(last).hasTakenVotes
+        ? ledger.notesOf(last).hasTakenVotes && !isLate
         : !isCancelled && (last.status === "completed" || (hasFailed && name === "deposit"));
       if (count > 1 || (count === 0 && isDue && answer === "accepted"))
         yield `${name} ${id} was handled ${count} times`;

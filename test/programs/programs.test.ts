@@ -53,6 +53,10 @@ for (const [seed, name] of [
   [1721, "a fork that is terminated as it reaches a mismatch counts as blocked"],
   [1783, "a marker that skips a step in flight passes its idempotency key to the next of its name"],
   [930_264, "a fork handles an update once if it was cancelled before its step started"],
+  [970_295, "a fork need not take a vote that arrives after the kept timeout of its wait"],
+  [970_682, "a blocked fork that an operator terminates starts its onFailure"],
+  [712_209, "an update that a cancelled fork has failed is dropped by the next fork"],
+  [712_212, "a fork that times out need not list an update that a cancelled fork has failed"],
 ] as const) {
   slowTest(`${name} (--seed ${seed})`, async () => {
     expect((await outcomeOf(seed)).violations).toEqual([]);
