@@ -224,9 +224,9 @@ const CHECKS: Readonly<Record<string, Check>> = {
     );
     for (const [first, second] of pairs(starts)) {
       if (first.site.path !== second.site.path) continue;
-      // A fork repeats a step that has thrown or was undone. If it keeps the key, the effect under that may be its own.
+      // A fork repeats a step that has thrown or was undone. If it keeps the key, the effect under that may be its own or a later one.
       const made = facts.ledger.effects.get(first.idempotencyKey);
-      const effect = made?.by === second ? undefined : made;
+      const effect = made && made.by.startedAt >= second.startedAt ? undefined : made;
       const isFork = runName(first.run) !== runName(second.run);
       if (isFork && (effect === undefined || effect.undoneBy.length > 0)) continue;
       if (facts.isRepeatedOnPurpose(first, second)) continue;

@@ -57,6 +57,7 @@ for (const [seed, name] of [
   [970_682, "a blocked fork that an operator terminates starts its onFailure"],
   [712_209, "an update that a cancelled fork has failed is dropped by the next fork"],
   [712_212, "a fork that times out need not list an update that a cancelled fork has failed"],
+  [713_026, "the effect of a third fork does not count for the attempts that threw before it"],
 ] as const) {
   slowTest(`${name} (--seed ${seed})`, async () => {
     expect((await outcomeOf(seed)).violations).toEqual([]);
