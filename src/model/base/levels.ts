@@ -82,7 +82,7 @@ export const LEVELS = {
   unknownMessages: 6,
   /** `RunContinueAsNew.owed`, `StepAttemptStarted.sagaKey` and `Checkpoint.isOutcomeUnknown`, for which a run needs attention. */
   leftSagas: 6,
-  /** `keptKeys`, `newKeys`, `restartedChildren` and `pendingBefore` of a fork, and a seed for its first turn. Older members would not store or use them. */
+  /** `keptKeys`, `newKeys`, `restartedChildren`, `pendingBefore` and `recheckedFrom` of a fork, and a seed for its first turn. Older members would not store or use them. */
   forkKeys: 6,
   /** `RunStart.awaitsEnd` and `RunClosing.onlyCleanUp`. Until then, a start goes to a run that is ending. */
   endingRuns: 6,

@@ -34,6 +34,8 @@ export interface ForkChecks {
   readonly isChosen: boolean;
   /** The old run made a call after this copied event, so no check had blocked it up to there. */
   readonly passedThrough: number;
+  /** Copied turns from this seq on are checked like new ones, because one of them may have blocked the old run. Needs `LEVELS.forkKeys`. */
+  readonly recheckedFrom?: number | undefined;
 }
 
 /** Returns a key without its counts, which is the same for all calls that one line of code makes. */
@@ -71,7 +73,12 @@ export function checksToWire({ calls, ...rest }: ForkChecks): raftwork.ForkCheck
     fate: FATES.indexOf(fate),
     follows: (follows && numbers.get(follows)) ?? 0,
   }));
-  return { ...rest, calls: wire, pastEnds: [...rest.pastEnds] };
+  return {
+    ...rest,
+    calls: wire,
+    pastEnds: [...rest.pastEnds],
+    recheckedFrom: rest.recheckedFrom ?? 0,
+  };
 }
 
 /** Decodes the checks. @throws {MalformedBytesError} */
@@ -94,5 +101,6 @@ export function checksFromWire(wire: raftwork.ForkChecks.$Properties): ForkCheck
     pastEnds,
     isChosen: flag(wire.isChosen, field),
     passedThrough: uint32(wire.passedThrough, field),
+    ...(wire.recheckedFrom ? { recheckedFrom: uint32(wire.recheckedFrom, field) } : null),
   };
 }

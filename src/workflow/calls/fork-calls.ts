@@ -481,7 +481,8 @@ function forkAt(
 function withoutKeyLists({ start, ...command }: RunFork): RunFork {
   const lists = { keptKeys: undefined, newKeys: undefined, restartedChildren: undefined };
   const { inherited: all } = start.forkedFrom;
-  const inherited = all && { ...all, ...lists, pendingBefore: undefined };
+  const checks = all?.checks && { ...all.checks, recheckedFrom: undefined };
+  const inherited = all && { ...all, ...lists, checks, pendingBefore: undefined };
   return { ...command, start: { ...start, forkedFrom: { ...start.forkedFrom, inherited } } };
 }
 

@@ -157,7 +157,7 @@ export function unreachedAfterFailure(run: OldRun, failedAt: number): Set<string
 }
 
 /** The parts of a fork's plan that decide the fates of the old calls. `place` is the fork point. */
-interface CallFates {
+interface CallFates extends Pick<ForkChecks, "recheckedFrom"> {
   readonly place: number;
   readonly kept: readonly EventSummary[];
   readonly unknown: readonly string[];
@@ -179,7 +179,7 @@ export function wasStopped({ events, checks }: OldRun): boolean {
  * kept and no outcome is unknown, because a call under the wrong key is then harmless.
  */
 export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
-  const { place, isChosen } = plan;
+  const { place, isChosen, recheckedFrom } = plan;
   const isKept = new Set(plan.kept);
   const links = linksOf(run);
   const fates = new Map<string, OldCall["fate"]>();
@@ -238,7 +238,7 @@ export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
     : [...new Set([...pastEndsOf(run, links, plan), ...inheritedEnds(run, fates)])];
   const turns = run.events.filter(({ follows, after }) => follows !== null && after < place);
   const passedThrough = turns.reduce((last, { after }) => Math.max(last, after), 0);
-  return { calls: [...calls.values()], pastEnds, isChosen, passedThrough };
+  return { calls: [...calls.values()], pastEnds, isChosen, passedThrough, recheckedFrom };
 }
 
 /** Returns the source's own `pastEnds` whose loops still have a kept result. The source may have given those results to the wrong rounds. */

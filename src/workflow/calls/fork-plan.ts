@@ -178,11 +178,19 @@ export function planFork(source: ForkSource, choices: Choices): ForkPlan {
     from !== null ||
     (choices.afterFailure === "keep" && isPastEnd(source.checks, choices.blockedAt ?? ""));
   const fates = { place, kept, unknown, afterFailure, failedKey };
-  const checks = checksOf(source, { ...fates, isChosen, allowsRounds });
+  const recheckedFrom = from === null ? mayBeBlockedFrom(source) : undefined;
+  const checks = checksOf(source, { ...fates, isChosen, allowsRounds, recheckedFrom });
   const keepsLastTurn =
     place < found.place || (place >= choices.placeMin && unanswered.has(events[place]?.key ?? ""));
   const keys = { renewed, keptKeys, caught, keepsLastTurn };
   return { place, kept, openChildren, undone, retracesUntil, afterFailure, checks, ...keys };
+}
+
+/** If the source is a fork whose function has not ended, returns the seq of the first turn that it checked in full. No event records a block. */
+function mayBeBlockedFrom({ status, checks, copiedThrough }: ForkSource): number | undefined {
+  const isUnfinished = status === "running" || status === "terminated" || status === "timedOut";
+  if (checks === undefined || !isUnfinished) return undefined;
+  return Math.min(checks.recheckedFrom ?? Infinity, copiedThrough + 1);
 }
 
 /** Moves the fork point from a step's failure to before its attempts, if nothing lies between them, so that a fix may add a step there. */

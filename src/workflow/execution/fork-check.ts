@@ -46,7 +46,8 @@ export interface Mismatch {
 export class ForkCheck {
   readonly #executor: RunExecutor;
   readonly #checks: ForkChecks;
-  readonly #copiedThrough: number;
+  /** Seq of the last copied event that is known to be on the path of the old calls. */
+  readonly #trustedThrough: number;
   readonly #calls: ReadonlyMap<string, OldCall>;
   /** Number of old calls of each shape. A call whose shape occurs once cannot be confused with another round. */
   readonly #shapes = new Map<string, number>();
@@ -73,7 +74,7 @@ export class ForkCheck {
   constructor(executor: RunExecutor, checks: ForkChecks, copiedThrough: number) {
     this.#executor = executor;
     this.#checks = checks;
-    this.#copiedThrough = copiedThrough;
+    this.#trustedThrough = Math.min(copiedThrough, (checks.recheckedFrom ?? Infinity) - 1);
     this.#calls = new Map(checks.calls.map((call) => [call.key, call]));
     for (const call of checks.calls) {
       const { key, fate, follows } = call;
@@ -100,7 +101,7 @@ export class ForkCheck {
    * Notes that a call has got the outcome with this seq. A call that the old run did not make leaves its branch at the old call before it.
    */
   passed({ key, follows }: Operation, seq: number): void {
-    const isOld = seq <= this.#copiedThrough || this.#calls.has(key);
+    const isOld = seq <= this.#trustedThrough || this.#calls.has(key);
     this.#branches.set(seq, isOld ? key : (this.#branches.get(follows) ?? ""));
   }
 
@@ -173,8 +174,8 @@ export class ForkCheck {
     const replaced = call === undefined ? this.#replacedByMarker(key) : undefined;
     if (replaced !== undefined)
       return `a new marker leads to it, and it may do the work of ${replaced.key} again`;
-    const isCopied = this.#executor.consumedThrough <= this.#copiedThrough;
-    if (isCopied || !this.#isRecorded) return null;
+    const isTrusted = this.#executor.consumedThrough <= this.#trustedThrough;
+    if (isTrusted || !this.#isRecorded) return null;
     if (call !== undefined && (stands(call) || call.follows?.key === branch)) return null;
     for (const other of this.#unclaimed.get(placeOf(key, branch)) ?? []) {
       if (!this.#isPending(other.waitedFor)) return `the old run made that call as ${other.key}`;
