@@ -57,8 +57,6 @@ const CHECKS: Readonly<Record<string, Check>> = {
       const isBlocked = run !== null && facts.endsBlocked(run);
       if (facts.excuses("a fork was blocked only after a wrong result", isBlocked)) continue;
       if (facts.excuses("no history tells two calls apart", facts.isUnavoidable(mixUp))) continue;
-      if (facts.excuses("new code skipped the call that had failed", facts.takesOpenKey(mixUp)))
-        continue;
       yield `${receiver} got that of ${maker} in ${run === null ? "a replay" : runName(run)}`;
     }
   },
@@ -591,18 +589,6 @@ class Facts {
       operation === second.operation &&
       !this.ledger.notesOf(second.run).calls.has(site.path);
     return hasMarker(second.run) && !hasMarker(first.run) && this.ledger.attempts.some(isSkipped);
-  }
-
-  /** The skipped call was in flight and left no event, so the call with its key has its idempotency key too, and gets its response. */
-  takesOpenKey({ receiver, maker }: MixUp): boolean {
-    return [...pairs(this.ledger.attempts)].some(
-      ([first, second]) =>
-        first.site.path === maker &&
-        second.site.path === receiver &&
-        first.idempotencyKey === second.idempotencyKey &&
-        this.run(first.run).history.every(({ key }) => key !== first.operation) &&
-        this.#takesFailedKey(first, second),
-    );
   }
 
   /** The first mix-up of a workflow id is one that no engine can notice. It shifts the later calls of that run and of its forks too. */

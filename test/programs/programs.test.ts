@@ -51,7 +51,6 @@ for (const [seed, name] of [
   [900_371, "a fork that says repeat may repeat a branch that went on after its sibling failed"],
   [902_053, "a fork whose calls have shifted stays blocked at its extra round"],
   [1721, "a fork that is terminated as it reaches a mismatch counts as blocked"],
-  [1783, "a marker that skips a step in flight passes its idempotency key to the next of its name"],
   [930_264, "a fork handles an update once if it was cancelled before its step started"],
   [970_295, "a fork need not take a vote that arrives after the kept timeout of its wait"],
   [970_682, "a blocked fork that an operator terminates starts its onFailure"],
