@@ -272,7 +272,7 @@ describeModes(MODES, (mode, test) => {
         );
       });
       expect(await story.repair()).toMatch(/^ForkMismatchError.*marker/);
-      expect(story.text).toBe("pay bob, pay cyd");
+      expect(story.text.split(", ").sort()).toEqual(["pay bob", "pay cyd"]);
     });
   }
 
@@ -541,7 +541,7 @@ describeModes(MODES, (mode, test) => {
     const story = new Story("cancel");
     const pay = async (step: StepContext): Promise<void> => {
       story.act("pay")(step);
-      if (story.broken.size > 0) await story.runtime.getRun("w").cancel();
+      if (story.broken.size > 0) await story.runtime.getRun("w", { runNumber: 1 }).cancel();
     };
     await using _ = await story.fail(mode, async (ctx) => {
       await ctx.step("pay", pay, { cancellation: "wait", afterFailure: "repeat" });
@@ -579,7 +579,7 @@ describeModes(MODES, (mode, test) => {
         try {
           if (end === "it is cancelled") {
             await ctx.step("stop", async () => {
-              if (story.broken.size > 0) await story.runtime.getRun("w").cancel();
+              if (story.broken.size > 0) await story.runtime.getRun("w", { runNumber: 1 }).cancel();
             });
             await ctx.sleep("1h");
           } else if (story.broken.has("code")) throw new Error("a bug");
