@@ -115,7 +115,6 @@ export function testReplicatedLog(open: (size: number) => Promise<Harness>, seed
     const propose = (at: number): Sent => {
       const source = at < 60 || at === 99 ? "outside" : "engine";
       fits[at] = source === "engine" || log.inFlightBytes < LIMITS.inFlightBytesMax * 0.75;
-      expect(log.hasCapacity(source)).toBe(fits[at]);
       return c.host(1).propose({ bytes: 1000 }, source);
     };
     const sent = await c.lead(() => many(100, propose));

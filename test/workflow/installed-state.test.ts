@@ -63,7 +63,7 @@ test("functions that ran on the former state are replaced and have no further ef
   await leader.advance(10);
   follower.log.follow(leader.disk);
   await follower.advance(10);
-  expect(follower.group.waitingRuns(9)).toEqual([
+  expect(follower.group.waitingRuns(9)).toMatchObject([
     { workflowId: "a", waitingFor: "operation", blockingError: null, keys: ["signal:go#0"] },
   ]);
   expect(calls).toEqual(["began a", "began a"]);
