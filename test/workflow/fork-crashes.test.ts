@@ -61,6 +61,40 @@ async function proposeFork(node: Harness): Promise<void> {
 }
 
 describe("the leader dies", () => {
+  test("right after the fork: a handler that it stops does not charge and refund again", async () => {
+    const effects: string[] = [];
+    const compensate = (): void => void effects.push("refund");
+    const account = defineWorkflow({ name: "account", version: 1 }, async (ctx) => {
+      ctx.onUpdate("pay", {
+        handle: (scoped) =>
+          scoped
+            .saga("pay", async (saga) => {
+              await saga.step("charge", () => effects.push("charge"), { compensate });
+              await saga.sleep("1m");
+            })
+            .catch(() => "cancelled"),
+      });
+      await ctx.waitForSignal("close");
+    });
+    const workflows = [account];
+    const first = await Harness.open({ workflows });
+    const run = await first.start(account, undefined, { workflowId: "a" });
+    await first.wait(run.startUpdate("pay"));
+    await first.advance(100);
+    await first.wait(run.cancel());
+    await first.advance(100);
+    first.log.commitsAtOnce = false;
+    const forked = run.fork();
+    await first.advance(100);
+    first.log.commit();
+    await first.wait(forked);
+    await first.crash();
+    const second = await Harness.open({ workflows, disk: first.disk, scheduler: first.scheduler });
+    await second.advance(1000);
+    expect(effects).toEqual(["charge", "refund"]);
+    expect((await second.wait(second.get(account, "a").describe())).status).toBe("running");
+  });
+
   test("before the fork is committed: no fork exists, and it can be requested again", async () => {
     const story = new Story();
     const first = await story.failed();

@@ -52,6 +52,11 @@ export class ForkMemory {
     what: "The saga",
     reason: "the run before this fork undid it",
   });
+  /**
+   * Keys of the steps that a kept answer has stopped. Kept events are committed with the fork, so no leader has started those steps. A new
+   * leader would otherwise run them to get a result for their compensations.
+   */
+  readonly neverStarted: Set<string> = new Set();
   /** The update handlers in progress that may have to be stopped, by the paths of their scopes. */
   readonly #calls = new Map<string, HandlerCall>();
   readonly #executor: RunExecutor;
@@ -141,8 +146,12 @@ export class ForkMemory {
     const { command } = event;
     if (command.type !== "UpdateCompleted") return true;
     const call = this.#calls.get(`${key}/`);
-    if (call !== undefined) this.#stop(call);
-    else if (command.outcome.type === "failure")
+    if (call !== undefined) {
+      this.#stop(call);
+      for (const { key: stopped, work, stoppedBy } of this.#executor.operations.pending())
+        if (stoppedBy !== null && work.type === "step" && !work.mayHaveRun)
+          this.neverStarted.add(stopped);
+    } else if (command.outcome.type === "failure")
       this.#executor.signals.dropWaiting(command.requestId);
     return true;
   }

@@ -35,7 +35,8 @@ export function hasStarted(
   if (work.type === "step" && work.settings.isAtMostOnce) return work.mayHaveRun ? "maybe" : "no";
   // Any remaining row is a retry delay or a not-started note, so nothing is in flight. Without a row, an earlier leader may have started
   // the first attempt unrecorded.
-  return known === undefined && slot.progress.mayHaveDispatched(operation) ? "maybe" : "no";
+  if (known !== undefined || !slot.progress.mayHaveDispatched(operation)) return "no";
+  return slot.executor?.call.fork?.neverStarted.has(operation.key) ? "no" : "maybe";
 }
 
 /** Details of the heartbeat that marks a step as not started. */
