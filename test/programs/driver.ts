@@ -287,7 +287,7 @@ class Driver {
     const leader = await runtime.leader();
     const nodeId =
       node === "leader" ? leader : (runtime.nodeIds.find((id) => id !== leader) as string);
-    this.#world.crashed(nodeId, nodeId === leader);
+    this.#world.crashed(nodeId);
     await runtime.kill(nodeId);
     this.#restarted = runtime.restart(nodeId, { downtime });
   }

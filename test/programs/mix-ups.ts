@@ -1,5 +1,5 @@
 /** Questions about calls that share a name. */
-import { type Call, type Ledger, type MixUp, type RunRef, runName } from "./ledger.ts";
+import { type Call, type Ledger, type MixUp, runName } from "./ledger.ts";
 
 /**
  * True if a correct fork of another program makes the same calls, so that no engine can notice the mix-up. In
@@ -8,7 +8,7 @@ import { type Call, type Ledger, type MixUp, type RunRef, runName } from "./ledg
  * That needs all of these:
  * - the two calls are not in parallel branches, and the call after which the old run made its own is not pending in the fork;
  * - both follow a call that ended differently in the two runs, and its name was used equally often before both, which is not so in the
- *   next iteration of a loop. A name does not count if the cancellation of the old run left no event of it to compare with;
+ *   next iteration of a loop;
  * - the fork never goes back to a result from before the one that it took.
  */
 export function isInvisible({ run, receiver, maker }: MixUp, ledger: Ledger): boolean {
@@ -30,27 +30,14 @@ export function isInvisible({ run, receiver, maker }: MixUp, ledger: Ledger): bo
   );
   const count = (calls: Call[], name: string): number =>
     calls.filter((call) => call.name === name).length;
-  const isShifted = ({ name }: Call): boolean =>
-    count(old, name) !== count(anew, name) && !isUnrecorded(name, source, ledger);
-  if (changed.length === 0 || changed.some(isShifted)) return false;
+  if (changed.length === 0 || changed.some(({ name }) => count(old, name) !== count(anew, name)))
+    return false;
   return [...fork.calls.values()].every((call) => {
     const origin = old.find(({ path }) => path === fork.makers.get(call.path));
     const receipt = fork.receipts.get(call.path);
     if (!origin || !receipt || earlier.receipts.get(origin.path) !== receipt) return true;
     return areParallel(origin, made) || !callsBefore(call, fork.calls).includes(received);
   });
-}
-
-/** True if the source was cancelled, and neither it nor an earlier run has an event of a call with this name, or of a call inside it. */
-function isUnrecorded(name: string, source: RunRef, { runs }: Ledger): boolean {
-  const earlier = runs.filter(
-    (one) => one.workflowId === source.workflowId && one.runNumber <= source.runNumber,
-  );
-  const keys = earlier.flatMap(({ history }) => history.map(({ key }) => `${key}/`));
-  return (
-    earlier.some((one) => one.runNumber === source.runNumber && one.status === "cancelled") &&
-    keys.every((key) => !key.replace(/#\d+/g, "").startsWith(`${name}/`))
-  );
 }
 
 /** True if two different calls of one workflow id have the same name in the same scope. Sleeps have no names. */

@@ -58,16 +58,11 @@ for (const [seed, name] of [
   [712_212, "a fork that times out need not list an update that a cancelled fork has failed"],
   [713_026, "the effect of a third fork does not count for the attempts that threw before it"],
   [712_876, "the fork of a blocked fork is blocked at the same call"],
-  [970_024, "no history shows which item a catch belongs to if its cancelled step left no event"],
 ] as const) {
   slowTest(`${name} (--seed ${seed})`, async () => {
     expect((await outcomeOf(seed)).violations).toEqual([]);
   });
 }
-
-slowTest("a new leader need not count a queued step that started just before a crash", async () => {
-  expect(await violationsOf(programOf(730_136, true), 3)).toEqual([]);
-});
 
 test("a query sees a signal that waits behind the validation of an early update", async () => {
   const actions = [

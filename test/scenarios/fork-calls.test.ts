@@ -272,7 +272,8 @@ describeModes(MODES, (mode, test) => {
         );
       });
       expect(await story.repair()).toMatch(/^ForkMismatchError.*marker/);
-      expect(story.text.split(", ").sort()).toEqual(["pay bob", "pay cyd"]);
+      const paid = story.text.split(", ");
+      expect(form === "map" ? paid.sort() : paid).toEqual(["pay bob", "pay cyd"]);
     });
   }
 
