@@ -63,11 +63,16 @@ function redacted(value: unknown, depth: number, seen: Set<object>): unknown {
     ...(message === "" ? null : { message }),
     ...(stack === "" ? null : { stack: redactText(stack, STACK_MAX) }),
     ...(cause === undefined ? null : { cause }),
-    ...(Array.isArray(errors) && isInstance(errors[0], Error)
+    ...(Array.isArray(errors) && isInnerError(errors[0], value)
       ? { errors: errors.slice(0, ERRORS_MAX).flatMap((one) => inner(one) ?? []) }
       : null),
   };
   return isInstance(value, Error) ? errorLike(value, fields, parts) : { ...fields, ...parts };
+}
+
+/** True for an error, and for an object that stands for one in a thrown response, as in `throw await response.json()`. */
+function isInnerError(value: unknown, outer: object): boolean {
+  return isInstance(value, Error) || (typeof value === "object" && !isInstance(outer, Error));
 }
 
 /** Users throw NonRetryableError and their own subclasses, with any fields. */
@@ -84,8 +89,7 @@ function isStoredObject(error: object): boolean {
 
 function messageOf(error: object, { source, cause }: Record<"source" | "cause", unknown>): string {
   const message = textOf(error, "message");
-  if (isStoredObject(error))
-    return JSON.stringify(fieldsOf(Object(read(error, "thrown")) as object, false, () => {}));
+  if (isStoredObject(error)) return JSON.stringify(redactError(Object(read(error, "thrown"))));
   // An error often repeats the message of its cause.
   const own = replaced(message, textOf(source, "message"), textOf(cause ?? source, "message"));
   return redactText(own, MESSAGE_MAX);
@@ -102,6 +106,7 @@ function fieldsOf(error: object, isOwn: boolean, inner: (error: unknown) => unkn
     else if (isOwn) kept = value;
     // The AWS SDK has the status and the request id here.
     else if (key === "$metadata" && value) kept = inner(value);
+    else if (key === "error" && isInnerError(value, error)) kept = inner(value);
     else if (!PRIVATE_NAME.test(key)) kept = scalarOf(value);
     if (kept !== undefined && fields.push([key, kept]) === FIELDS_MAX) break;
   }

@@ -105,6 +105,24 @@ describe("a step that fails", () => {
     });
   });
 
+  test.each(["error", "errors"])(
+    "is logged with the reason that a thrown response has in its field %s",
+    async (field) => {
+      const lines: LogLine[] = [];
+      const reason = { code: "expired", message: "too old", token: TOKEN, card: { name: BODY } };
+      const pay = thrower(() => ({ [field]: field === "error" ? reason : [reason], data: [BODY] }));
+      const logger = recordingLogger(lines);
+      await using runtime = await TestRuntime.open({ workflows: [pay], logger });
+      await runtime.runWorkflow(pay).catch(() => {});
+
+      const errors = lines.flatMap(({ fields }) => fields["err"] ?? []);
+      expect(errors).toHaveLength(3);
+      for (const err of errors)
+        expect(JSON.stringify(serializeError(err))).toMatch(/expired.*too old/);
+      for (const secret of [TOKEN, BODY]) expect(dump(lines)).not.toContain(secret);
+    },
+  );
+
   test("keeps its other fields for the workflow, and all of them for shouldRetry and for the user's own lines", async () => {
     const lines: LogLine[] = [];
     const thrown = declined();
