@@ -25,6 +25,8 @@ import { repairAll } from "./parking.ts";
 import { type Action, flatten, type Program, repeatsInFork } from "./program.ts";
 import { ONE_SLOT, TENANTS, World } from "./world.ts";
 
+/** Time of a few commits on the slow disk, in ms. */
+const FEW_COMMITS_MS = 50;
 /** Workflow id of the root. Those of its children start with it. */
 export const ROOT_ID = "main";
 /** Longer than any program takes, in virtual time. */
@@ -97,9 +99,13 @@ async function replay(
   const definition = workflows.find(({ name }) => name === run.workflowName);
   if (definition === undefined || ledger.blockedForks.has(runName(run))) return;
   let problem = await problemOf(definition, run.history);
-  if (problem?.startsWith("ForkMismatchError") && ["terminated", "timedOut"].includes(run.status)) {
-    // The end may have arrived together with the events that block the fork. Everything before those must still replay.
-    const lastMs = run.history.at(-2)?.time ?? 0;
+  const lastMs = run.history.at(-2)?.time ?? 0;
+  const isCutShort =
+    ["terminated", "timedOut"].includes(run.status) &&
+    (run.closedAt ?? Infinity) - lastMs <= FEW_COMMITS_MS &&
+    !ledger.attempts.some((one) => runName(one.run) === runName(run) && one.startedAtMs > lastMs);
+  if (problem?.startsWith("ForkMismatchError") && isCutShort) {
+    // The end has arrived together with the events that block the fork. Everything before those must still replay.
     const before = run.history.filter(({ time }, at) => at === 0 || time < lastMs);
     problem = await problemOf(definition, before);
     if (problem === undefined) ledger.blockedForks.add(runName(run));

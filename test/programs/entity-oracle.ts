@@ -147,6 +147,7 @@ class EntityOracle {
       sent.errors.has("ERR_CANCELLED") ||
       (sent.send.type === "update" &&
         sent.errors.has("ERR_RUN_ENDED") &&
+        sent.bookings.size > 0 &&
         holders.some((one) => one.forkedFrom !== null && one.status === "cancelled"));
     const isDropped = isCancelled && (holders.at(-1)?.forkedFrom ?? null) !== null;
     const run =

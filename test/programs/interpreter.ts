@@ -131,7 +131,9 @@ function branchOf(frame: Frame, path: string, at: number): Frame {
 function outlivesFailure({ seen, branches }: Frame): boolean {
   const isSibling = ([path, at]: [string, number]): boolean =>
     /\/(all|each)\d+$/.test(path) && (branches[path] ?? at) !== at;
-  return seen.isCancelled() || seen.failedIn.some((one) => Object.entries(one).some(isSibling));
+  const items = Object.entries(branches).filter(([path]) => /\/map\d+$/.test(path));
+  const own = seen.failedIn.filter((one) => items.every(([path, at]) => one[path] === at));
+  return seen.isCancelled() || own.some((one) => Object.entries(one).some(isSibling));
 }
 
 export class Interpreter {

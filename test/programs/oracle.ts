@@ -283,7 +283,12 @@ const CHECKS: Readonly<Record<string, Check>> = {
       const timedOutAt = last.history.findLastIndex(
         ({ type, key }) => type === "TimerFired" && key?.startsWith(`signal:${name}#`),
       );
-      const isLate = last.forkedFrom !== null && timedOutAt >= 0 && sentAt > timedOutAt;
+      const isLate =
+        last.forkedFrom !== null &&
+        timedOutAt >= 0 &&
+        sentAt > timedOutAt &&
+        ledger.attempts.every((one) => one.isUndo || runName(one.run) !== runName(last)) &&
+        (last.status !== "failed" || last.unhandledMessages.some(({ index }) => index === sentAt));
       // Notes stay buffered until the function returns.
       const isDue = VOTES.includes(name)
         ? ledger.notesOf(last).hasTakenVotes && !isLate
