@@ -32,6 +32,8 @@ const CREDENTIALS = [
   /\b((?:Bearer|Basic) )(?![A-Za-z][a-z]*(?![\w~+/=-]))[\w.~+/=-]{8,}/g,
   // The arguments of a query, as Prisma and GraphQL clients quote them.
   /((?:password|secret|api_?key|(?:access|refresh|auth)_?token)\\?["']?: ?\\?["'])[^"'\n]+/gi,
+  // graphql-request appends the whole response and request.
+  /(: )\{"response":\{.*/g,
 ];
 
 /** Returns a copy of a thrown value that is safe to log. Raftwork's own errors keep their fields. Never throws. */
@@ -50,6 +52,8 @@ function redacted(value: unknown, depth: number, seen: Set<object>): unknown {
   if (seen.has(value) || seen.size >= ERRORS_MAX || depth > CAUSES_MAX) return undefined;
   seen.add(value);
   const inner = (one: unknown): unknown => redacted(one, depth + 1, seen);
+  if (Array.isArray(value))
+    return value.slice(0, ERRORS_MAX).flatMap((one) => partOf(one, inner) ?? []);
   const [source, errors] = [read(value, "cause"), read(value, "errors")];
   const cause = inner(source);
   const message = messageOf(value, { source, cause });
@@ -63,16 +67,34 @@ function redacted(value: unknown, depth: number, seen: Set<object>): unknown {
     ...(message === "" ? null : { message }),
     ...(stack === "" ? null : { stack: redactText(stack, STACK_MAX) }),
     ...(cause === undefined ? null : { cause }),
-    ...(Array.isArray(errors) && isInnerError(errors[0], value)
+    ...(Array.isArray(errors) && isInstance(errors[0], Error)
       ? { errors: errors.slice(0, ERRORS_MAX).flatMap((one) => inner(one) ?? []) }
       : null),
   };
-  return isInstance(value, Error) ? errorLike(value, fields, parts) : { ...fields, ...parts };
+  if (isInstance(value, Error)) return errorLike(value, fields, parts);
+  return { ...reasonsOf(value, inner), ...fields, ...parts };
 }
 
-/** True for an error, and for an object that stands for one in a thrown response, as in `throw await response.json()`. */
-function isInnerError(value: unknown, outer: object): boolean {
-  return isInstance(value, Error) || (typeof value === "object" && !isInstance(outer, Error));
+/** Returns the lists and objects in which a response says what is wrong, as after `throw await response.json()`. */
+function reasonsOf(response: object, inner: (error: unknown) => unknown): object {
+  const reasons: Record<string, unknown> = {};
+  for (const key of ["error", "errors", "message"]) {
+    const value = read(response, key);
+    if (typeof value !== "object" || value === null) continue;
+    if (key === "errors" && !("length" in value)) {
+      // Validators group their errors by the names of the fields.
+      const names = Object.keys(value).slice(0, ERRORS_MAX);
+      const shown = names.filter((name) => name.length <= FIELD_MAX && !PRIVATE_NAME.test(name));
+      reasons[key] = Object.fromEntries(
+        shown.map((name) => [name, partOf(read(value, name), inner)]),
+      );
+    } else if (key === "error" || Array.isArray(value)) reasons[key] = inner(value);
+  }
+  return reasons;
+}
+
+function partOf(value: unknown, inner: (error: unknown) => unknown): unknown {
+  return typeof value === "object" ? inner(value) : scalarOf(value);
 }
 
 /** Users throw NonRetryableError and their own subclasses, with any fields. */
@@ -106,7 +128,6 @@ function fieldsOf(error: object, isOwn: boolean, inner: (error: unknown) => unkn
     else if (isOwn) kept = value;
     // The AWS SDK has the status and the request id here.
     else if (key === "$metadata" && value) kept = inner(value);
-    else if (key === "error" && isInnerError(value, error)) kept = inner(value);
     else if (!PRIVATE_NAME.test(key)) kept = scalarOf(value);
     if (kept !== undefined && fields.push([key, kept]) === FIELDS_MAX) break;
   }

@@ -105,23 +105,30 @@ describe("a step that fails", () => {
     });
   });
 
-  test.each(["error", "errors"])(
-    "is logged with the reason that a thrown response has in its field %s",
-    async (field) => {
-      const lines: LogLine[] = [];
-      const reason = { code: "expired", message: "too old", token: TOKEN, card: { name: BODY } };
-      const pay = thrower(() => ({ [field]: field === "error" ? reason : [reason], data: [BODY] }));
-      const logger = recordingLogger(lines);
-      await using runtime = await TestRuntime.open({ workflows: [pay], logger });
-      await runtime.runWorkflow(pay).catch(() => {});
+  const reason = { code: "expired", message: "too old", token: TOKEN, card: { name: BODY } };
+  const exchange = { response: { data: BODY }, request: { variables: { card: BODY } } };
+  test.each([
+    ["a response with an error", { error: reason, message: { subject: BODY } }],
+    ["a response with a list of errors", { errors: [reason], data: [BODY] }],
+    ["a response with a list of texts", { errors: ["expired", "too old"] }],
+    ["a response with an error for each field", { errors: { card: reason, token: TOKEN } }],
+    ["a response with texts for each field", { errors: { card: ["expired", "too old"] } }],
+    ["a response with several messages", { message: ["expired", "too old"] }],
+    ["a list of errors", [reason]],
+    ["an error of graphql-request", new Error(`expired, too old: ${JSON.stringify(exchange)}`)],
+  ])("with %s is logged with the reason, and without the data", async (_, thrown) => {
+    const lines: LogLine[] = [];
+    const pay = thrower(() => thrown);
+    const logger = recordingLogger(lines);
+    await using runtime = await TestRuntime.open({ workflows: [pay], logger });
+    await runtime.runWorkflow(pay).catch(() => {});
 
-      const errors = lines.flatMap(({ fields }) => fields["err"] ?? []);
-      expect(errors).toHaveLength(3);
-      for (const err of errors)
-        expect(JSON.stringify(serializeError(err))).toMatch(/expired.*too old/);
-      for (const secret of [TOKEN, BODY]) expect(dump(lines)).not.toContain(secret);
-    },
-  );
+    const errors = lines.map(({ fields }) => fields["err"]).filter((err) => err !== undefined);
+    expect(errors).toHaveLength(3);
+    for (const err of errors)
+      expect(JSON.stringify(serializeError(err))).toMatch(/expired.*too old/);
+    for (const secret of [TOKEN, BODY]) expect(dump(lines)).not.toContain(secret);
+  });
 
   test("keeps its other fields for the workflow, and all of them for shouldRetry and for the user's own lines", async () => {
     const lines: LogLine[] = [];
