@@ -34,9 +34,12 @@ const ENGINES = [
 test.each(ENGINES)(
   "%s runs the orders example, and Node continues with its data",
   async (name, [command, ...args]) => {
-    const receipts = await project.run(command, ...args, "examples/01-order.ts");
-    for (let order = 1001; order <= 1020; order += 1)
-      expect(receipts).toMatch(new RegExp(`^${order} .* (shipped|held)`, "m"));
+    const receipts = await project.run(command, ...args, "examples/01-order.ts", "--reset");
+    expect(receipts).toContain("20 orders started, 0 found");
+    for (let order = 1001; order <= 1020; order += 1) {
+      const status = order === 1015 ? "set aside" : "shipped";
+      expect(receipts).toMatch(new RegExp(`^${order} .* ${status}`, "m"));
+    }
 
     const data = `./data-${name}`;
     await project.write({ [`${name}.mjs`]: program(data) });
