@@ -99,6 +99,8 @@ const RULE_VERSIONS = {
   keepsRetriedWork: 4,
   /** A model's step records which tool calls were valid and needed approval, and a call whose input has changed is asked for again. */
   recordsToolCalls: 4,
+  /** A fork is blocked if a completed scope may have moved to the key of a skipped `catch`. Its steps would run again. */
+  checksCatchScopes: 4,
 } as const;
 
 /** The rules of one version, by name. */

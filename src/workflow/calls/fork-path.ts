@@ -183,7 +183,9 @@ export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
   const isKept = new Set(plan.kept);
   const links = linksOf(run);
   const fates = new Map<string, OldCall["fate"]>();
-  for (const { key, fate } of links.values()) if (fate === "failed") fates.set(key, fate);
+  // The source's history lacks the calls of earlier runs that it has not made again.
+  for (const { key, fate } of links.values())
+    if (fate === "failed" || fate === "repeated") fates.set(key, fate);
   for (const event of run.events) {
     const { seq, key, type } = event;
     // Compensations need no check: their saga fixes their order, whatever its branches do.

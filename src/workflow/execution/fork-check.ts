@@ -25,7 +25,7 @@
  * Invariant: the calls of a turn are checked before any of them gets a result or is dispatched. The check depends only on the history, so
  * all nodes agree.
  */
-import { compareOperationKeys, scopeOfKey } from "../../model/base/operation-key.ts";
+import { compareOperationKeys, pathsAround, scopeOfKey } from "../../model/base/operation-key.ts";
 import {
   type ForkChecks,
   isPastEnd,
@@ -69,6 +69,8 @@ export class ForkCheck {
    * the fork, because the kept result may belong to either.
    */
   readonly #doubted = new Map<string, string>();
+  /** The scopes that the old run opened to handle a failure, by path, each with its first call. That has `afterFailure: "repeat"`. */
+  readonly #catchScopes = new Map<string, OldCall>();
   #created: Operation[] = [];
 
   constructor(executor: RunExecutor, checks: ForkChecks, copiedThrough: number) {
@@ -84,6 +86,11 @@ export class ForkCheck {
       if (key === START_CALL) this.#states.set(call, "made");
       if (hasResult(call)) addTo(this.#results, counterOf(key), call);
       if (follows !== null && stands(call)) addTo(this.#unclaimed, placeOf(key, follows.key), call);
+      if (fate === "repeated" && (follows?.fate === "failed" || follows?.fate === "unknown")) {
+        const path = pathsAround(key).findLast((one) => !follows.key.startsWith(one));
+        if (path !== undefined && executor.call.rules.checksCatchScopes)
+          this.#catchScopes.set(path, call);
+      }
     }
   }
 
@@ -125,7 +132,7 @@ export class ForkCheck {
   /** Notes that the fork has made the old call of this key. Returns a reason to block if the two may not be the same call. */
   readonly #againstOldCall = (operation: Operation): string | null => {
     const call = this.#calls.get(operation.key);
-    if (call === undefined) return null;
+    if (call === undefined) return this.#againstCatchScopes(operation);
     const wasSkipped = this.#states.get(call) === "skipped";
     this.#states.set(call, "made");
     this.#results.get(counterOf(call.key))?.delete(call);
@@ -162,6 +169,20 @@ export class ForkCheck {
     else return `the old run made that call after ${before}, and the fork makes it from elsewhere`;
     return null;
   };
+
+  /** Ordinary work in a scope that was error handling in the old run may be the old run's next scope of that name. */
+  #againstCatchScopes({ key, facts }: Operation): string | null {
+    if (this.#catchScopes.size === 0 || facts?.afterFailure === "repeat") return null;
+    for (const path of pathsAround(key)) {
+      const first = this.#catchScopes.get(path);
+      if (first === undefined || this.#states.get(first) === "made") continue;
+      const next = path.replace(/\d+(?=\/$)/, (count) => `${Number(count) + 1}`);
+      const later = this.#calls.get(next + key.slice(path.length));
+      if (later !== undefined && stands(later) && !this.#hasRoundBetween(first, later))
+        return `the old run may have made that call as ${later.key}`;
+    }
+    return null;
+  }
 
   /** Returns a reason to block if the old run may have made this call under another key, so that running it would repeat an effect. */
   readonly #againstOtherCalls = ({ key, follows }: Operation): string | null => {
