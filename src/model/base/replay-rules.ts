@@ -99,8 +99,8 @@ const RULE_VERSIONS = {
   keepsRetriedWork: 4,
   /** A model's step records which tool calls were valid and needed approval, and a call whose input has changed is asked for again. */
   recordsToolCalls: 4,
-  /** A fork is blocked if a completed scope may have moved to the key of a skipped `catch`. Its steps would run again. */
-  checksCatchScopes: 4,
+  /** A fork is blocked where a skipped `catch` may have moved a scope, or a new marker a parallel call, to another key. It would run again. */
+  checksMovedCalls: 4,
 } as const;
 
 /** The rules of one version, by name. */

@@ -180,27 +180,8 @@ export function wasStopped({ events, checks }: OldRun): boolean {
  */
 export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
   const { place, isChosen, recheckedFrom } = plan;
-  const isKept = new Set(plan.kept);
   const links = linksOf(run);
-  const fates = new Map<string, OldCall["fate"]>();
-  // The source's history lacks the calls of earlier runs that it has not made again.
-  for (const { key, fate } of links.values())
-    if (fate === "failed" || fate === "repeated") fates.set(key, fate);
-  for (const event of run.events) {
-    const { seq, key, type } = event;
-    // Compensations need no check: their saga fixes their order, whatever its branches do.
-    if (!links.has(key) || isCompensation(event) || event.isGate) continue;
-    const isInFork = seq < place ? event.isForeign : isKept.has(event);
-    if (isInFork && type !== "ChildEnded") fates.set(key, "kept");
-    else if (seq >= place && isEffect(event) && event.afterFailure === "repeat")
-      fates.set(key, "repeated");
-    else if (seq >= place && !isInFork && hasFailed(event))
-      // A failed child whose start is kept is adopted with its work so far, so no other call may take its key.
-      fates.set(key, type === "ChildEnded" && fates.get(key) === "kept" ? "unknown" : "failed");
-  }
-  for (const key of plan.unknown) fates.set(key, "unknown");
-  for (const key of plan.afterFailure)
-    if (fates.get(key) === "kept") fates.set(key, "afterFailure");
+  const fates = fatesOf(run, links, plan);
   if ([...fates.values()].every((fate) => fate === "failed" || fate === "repeated"))
     return undefined;
   const unsettled = unsettledKeys(run);
@@ -241,6 +222,44 @@ export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
   const turns = run.events.filter(({ follows, after }) => follows !== null && after < place);
   const passedThrough = turns.reduce((last, { after }) => Math.max(last, after), 0);
   return { calls: [...calls.values()], pastEnds, isChosen, passedThrough, recheckedFrom };
+}
+
+/** Returns what the fork does with the old calls that it keeps or makes again, by key. */
+function fatesOf(
+  run: OldRun,
+  links: ReadonlyMap<string, Link>,
+  plan: CallFates,
+): Map<string, OldCall["fate"]> {
+  const { place, recheckedFrom } = plan;
+  const isKept = new Set(plan.kept);
+  const fates = new Map<string, OldCall["fate"]>();
+  // The source's history lacks the calls of earlier runs that it has not made again.
+  for (const { key, fate } of links.values())
+    if (fate === "failed" || fate === "repeated") fates.set(key, fate);
+  for (const event of run.events) {
+    const { seq, key, type } = event;
+    // Compensations need no check: their saga fixes their order, whatever its branches do.
+    if (!links.has(key) || isCompensation(event) || event.isGate) continue;
+    const isInFork = seq < place ? event.isForeign : isKept.has(event);
+    if (isInFork && type !== "ChildEnded") fates.set(key, "kept");
+    else if (seq >= place && isEffect(event) && event.afterFailure === "repeat")
+      fates.set(key, "repeated");
+    else if (seq >= place && !isInFork && hasFailed(event))
+      // A failed child whose start is kept is adopted with its work so far, so no other call may take its key.
+      fates.set(key, type === "ChildEnded" && fates.get(key) === "kept" ? "unknown" : "failed");
+  }
+  if (recheckedFrom !== undefined) {
+    // A source that was blocked before it repeated a call of unknown outcome has not learnt that outcome.
+    const made = new Set(
+      run.events.map(({ type, key }) => (type === "StepAttemptFailed" ? "" : key)),
+    );
+    for (const { key, fate } of run.checks?.calls ?? [])
+      if (fate === "unknown" && !made.has(key)) fates.set(key, fate);
+  }
+  for (const key of plan.unknown) fates.set(key, "unknown");
+  for (const key of plan.afterFailure)
+    if (fates.get(key) === "kept") fates.set(key, "afterFailure");
+  return fates;
 }
 
 /** Returns the source's own `pastEnds` whose loops still have a kept result. The source may have given those results to the wrong rounds. */

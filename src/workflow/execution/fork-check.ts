@@ -46,6 +46,7 @@ export interface Mismatch {
 export class ForkCheck {
   readonly #executor: RunExecutor;
   readonly #checks: ForkChecks;
+  readonly #copiedThrough: number;
   /** Seq of the last copied event that is known to be on the path of the old calls. */
   readonly #trustedThrough: number;
   readonly #calls: ReadonlyMap<string, OldCall>;
@@ -71,11 +72,14 @@ export class ForkCheck {
   readonly #doubted = new Map<string, string>();
   /** The scopes that the old run opened to handle a failure, by path, each with its first call. That has `afterFailure: "repeat"`. */
   readonly #catchScopes = new Map<string, OldCall>();
+  /** The old calls of unknown outcome. Like `#catchScopes`, it is empty before replay rules 4. */
+  readonly #unknown: OldCall[] = [];
   #created: Operation[] = [];
 
   constructor(executor: RunExecutor, checks: ForkChecks, copiedThrough: number) {
     this.#executor = executor;
     this.#checks = checks;
+    this.#copiedThrough = copiedThrough;
     this.#trustedThrough = Math.min(copiedThrough, (checks.recheckedFrom ?? Infinity) - 1);
     this.#calls = new Map(checks.calls.map((call) => [call.key, call]));
     for (const call of checks.calls) {
@@ -86,10 +90,11 @@ export class ForkCheck {
       if (key === START_CALL) this.#states.set(call, "made");
       if (hasResult(call)) addTo(this.#results, counterOf(key), call);
       if (follows !== null && stands(call)) addTo(this.#unclaimed, placeOf(key, follows.key), call);
+      if (!executor.call.rules.checksMovedCalls) continue;
+      if (fate === "unknown") this.#unknown.push(call);
       if (fate === "repeated" && (follows?.fate === "failed" || follows?.fate === "unknown")) {
         const path = pathsAround(key).findLast((one) => !follows.key.startsWith(one));
-        if (path !== undefined && executor.call.rules.checksCatchScopes)
-          this.#catchScopes.set(path, call);
+        if (path !== undefined) this.#catchScopes.set(path, call);
       }
     }
   }
@@ -125,6 +130,11 @@ export class ForkCheck {
         const reason = check(operation);
         if (reason !== null && !isPassed) return { key: operation.key, reason };
       }
+    }
+    // Behind a new marker, the fork may make calls in this turn that the old run never made. Those are still checked.
+    for (const { key } of isPassed && this.#executor.call.rules.checksMovedCalls ? created : []) {
+      const reason = this.#againstMarkers(key);
+      if (reason !== null && !this.#hasCopiedEvent(key)) return { key, reason };
     }
     return null;
   }
@@ -192,9 +202,8 @@ export class ForkCheck {
       return 'its loop or map has more rounds than it had. If the new ones are at its end, fork this run with afterFailure: "keep"; otherwise that repeats a completed call';
     const branch = this.#branches.get(follows) ?? "";
     const call = this.#calls.get(key);
-    const replaced = call === undefined ? this.#replacedByMarker(key) : undefined;
-    if (replaced !== undefined)
-      return `a new marker leads to it, and it may do the work of ${replaced.key} again`;
+    const byMarker = this.#againstMarkers(key);
+    if (byMarker !== null) return byMarker;
     const isTrusted = this.#executor.consumedThrough <= this.#trustedThrough;
     if (isTrusted || !this.#isRecorded) return null;
     if (call !== undefined && (stands(call) || call.follows?.key === branch)) return null;
@@ -221,9 +230,16 @@ export class ForkCheck {
     return null;
   }
 
+  #againstMarkers(key: string): string | null {
+    const replaced = this.#calls.has(key) ? undefined : this.#replacedByMarker(key);
+    if (replaced === undefined) return null;
+    return `a new marker leads to it, and it may do the work of ${replaced.key} again`;
+  }
+
   /**
    * If the fork has taken the new branch of a marker and the old run did not, the new call `key` may redo the work of an old one. Returns
-   * such an old call that the fork has not reached: one with a kept result in the same scope, or a later round of the failed step.
+   * such an old call that the fork has not reached: one with a kept result in the same scope, or a later round of the failed step. It may
+   * also be one of unknown outcome, if the previous call of its counter is pending: that call may have overtaken the marker's branch.
    */
   #replacedByMarker(key: string): OldCall | undefined {
     const { fork } = this.#executor.call;
@@ -237,7 +253,10 @@ export class ForkCheck {
         if (isAhead && !this.#states.has(call)) return call;
       }
     }
-    return undefined;
+    return this.#unknown.find((call) => {
+      if (this.#states.has(call) || scopeOfKey(call.key) !== scopeOfKey(key)) return false;
+      return this.#isPending(call.key.replace(/\d+$/, (count) => `${Number(count) - 1}`));
+    });
   }
 
   /** Returns the next call of the same counter whose result is kept. */
@@ -267,6 +286,13 @@ export class ForkCheck {
 
   #isPending(key: string): boolean {
     return this.#executor.operations.get(key) !== undefined;
+  }
+
+  #hasCopiedEvent(key: string): boolean {
+    const copied = this.#executor.events.find(
+      ({ seq, command }) => seq <= this.#copiedThrough && "key" in command && command.key === key,
+    );
+    return copied !== undefined;
   }
 
   #isOnly(key: string): boolean {
