@@ -6,16 +6,16 @@ import { type Effect, Ledger } from "./ledger.ts";
 import { judge } from "./oracle.ts";
 
 test("an unavoidable mix-up excuses only the calls that it involves", async () => {
-  // The error handling of item 0 has the name of the payments, so a fork without it shifts their results.
+  // The failure skips the first payment, so in the fork that gets the result of the second.
   const pay = { type: "step", name: "pay", ms: 5 } as const;
-  const item = {
+  const checked = {
     type: "try",
-    body: [{ ...pay, badItem: 0, fails: "untilFork" }],
-    catch: [{ ...pay }],
-    unshielded: true,
+    body: [{ type: "step", fails: "untilFork" }, { ...pay }],
+    catch: [],
     throws: "later",
   } as const;
-  const body = [{ type: "step" }, { type: "loop", items: 3, body: [item] }, { ...pay }] as const;
+  const last = { type: "try", body: [{ ...pay, fails: "untilFork" }], catch: [] } as const;
+  const body = [{ type: "step" }, checked, { ...pay }, last] as const;
   const actions = [{ type: "fork" }, { type: "fork", saysKeep: true }] as const;
   const ledger = await runProgram(
     { type: "program", root: { type: "workflow", body }, actions },
