@@ -263,8 +263,9 @@ export class ForkMemory {
     for (const [key, [event]] of this.#buffered) {
       const command = event?.command;
       if (command?.type !== "Checkpoint" || command.outcome.type !== "value") continue;
-      if (!key.startsWith(path) || !key.includes("step:") || compensatedSaga(key) !== undefined)
-        continue;
+      // The key is only a guess, because a user's scope may be named "undo" too.
+      const undoes = command.call === undefined ? compensatedSaga(key) : command.call.undoes;
+      if (!key.startsWith(path) || !key.includes("step:") || undoes !== undefined) continue;
       this.#executor.logger.warn(
         { key },
         "a fork undoes a saga before it has reached a step of the old run; that step is not compensated",
