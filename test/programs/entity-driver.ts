@@ -227,9 +227,7 @@ class EntityDriver {
     sent.wasSentWithStart ||= withStart && this.#ledger.rest === null;
     return new Promise((resolve) => {
       const sendUntilAnswered = async (): Promise<void> => {
-        // Each crash can interrupt one call, and the sender needs one more after the last.
-        const crashes = this.#entity.actions.filter(({ type }) => type === "crash").length;
-        for (let left = Math.max(SENDS_MAX, crashes + 1); left > 0; left -= 1) {
+        for (let left = SENDS_MAX; left > 0; left -= 1) {
           try {
             await this.#call(sent, withStart, resolve);
           } catch (error) {

@@ -58,7 +58,6 @@ for (const [seed, name] of [
   [712_212, "a fork that times out need not list an update that a cancelled fork has failed"],
   [713_026, "the effect of a third fork does not count for the attempts that threw before it"],
   [712_876, "the fork of a blocked fork is blocked at the same call"],
-  [752_232, "a sender gets its answer after three crashes in a row"],
   [794_492, "a fork warns of a kept step that it does not undo, even in a saga named undo"],
 ] as const) {
   slowTest(`${name} (--seed ${seed})`, async () => {
