@@ -26,7 +26,7 @@ const omitted =
 /** The slow and full files of these folders run on virtual time. The others use real time. */
 const VIRTUAL =
   "test/{cluster,graph,machine,replica,scenarios,schedules,simulation,testing,workflow}/**";
-/** These files replace the error handlers or modules of their process, or measure its memory. */
+/** These files replace the error handlers or modules of their process, call `sharedRuntime`, or measure memory. */
 const ISOLATED = `test/**/*.isolated.${suffix}`;
 
 const projects = [
