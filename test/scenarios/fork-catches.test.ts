@@ -72,6 +72,31 @@ describeModes(MODES, (mode, test) => {
     expect(result).toEqual({ paid: ["ada", "bob"], ends: Array(3).fill("bank#2/step:pay#0") });
   });
 
+  test("fork: is blocked in a saga with the name of the catch that followed its compensations", async () => {
+    const result = await repair(mode, (ctx, { pay, check }) =>
+      ctx
+        .saga("bank", async (saga) => {
+          await pay(saga);
+          await saga.step("reserve", () => {}, { compensate: () => {} });
+          await saga.step("ship", check, ONCE);
+        })
+        .catch(reportIn(ctx)),
+    );
+    expect(result).toEqual({ paid: ["ada", "bob"], ends: Array(3).fill("bank#2/step:pay#0") });
+  });
+
+  test("fork: is blocked where the repaired item's scope has pushed that of the next item on", async () => {
+    const result = await repair(mode, async (ctx, { pay, check }) => {
+      try {
+        await ctx.step("check", check, ONCE);
+        await ctx.scope("bank", async (scope) => pay(scope));
+      } finally {
+        await ctx.scope("bank", async (scope) => scope.step("report", () => {}), REPEAT);
+      }
+    });
+    expect(result).toEqual({ paid: ["ada", "bob"], ends: Array(3).fill("bank#1/step:pay#0") });
+  });
+
   test("fork: completes if the repaired item's own scope takes the place of its catch", async () => {
     const result = await repair(mode, async (ctx, { pay, check }) => {
       await ctx.step("check", check, ONCE).catch(reportIn(ctx));

@@ -99,7 +99,7 @@ const RULE_VERSIONS = {
   keepsRetriedWork: 4,
   /** A model's step records which tool calls were valid and needed approval, and a call whose input has changed is asked for again. */
   recordsToolCalls: 4,
-  /** A fork is blocked where a skipped `catch` may have moved a scope, or a new marker a parallel call, to another key. It would run again. */
+  /** A fork is blocked where error handling may have moved a scope, or a new marker a parallel call, to another key. It would run again. */
   checksMovedCalls: 4,
 } as const;
 

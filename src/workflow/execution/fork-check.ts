@@ -70,10 +70,13 @@ export class ForkCheck {
    * the fork, because the kept result may belong to either.
    */
   readonly #doubted = new Map<string, string>();
-  /** The scopes that the old run opened to handle a failure, by path, each with its first call. That has `afterFailure: "repeat"`. */
-  readonly #catchScopes = new Map<string, OldCall>();
-  /** The old calls of unknown outcome. Like `#catchScopes`, it is empty before replay rules 4. */
-  readonly #unknown: OldCall[] = [];
+  readonly #catchScopes: ReadonlyMap<string, OldCall> = new Map();
+  /** The old calls of unknown outcome. Like `#catchScopes` and `#successors`, it is empty before replay rules 4. */
+  readonly #unknown: readonly OldCall[] = [];
+  /** The old calls that may have had an effect, by their shape and the key of the call that they follow. */
+  readonly #successors = new Map<string, OldCall>();
+  /** For each scope in which the fork has made a new call, by path: the `follows` of the first. */
+  readonly #entered = new Map<string, number>();
   #created: Operation[] = [];
 
   constructor(executor: RunExecutor, checks: ForkChecks, copiedThrough: number) {
@@ -90,12 +93,13 @@ export class ForkCheck {
       if (key === START_CALL) this.#states.set(call, "made");
       if (hasResult(call)) addTo(this.#results, counterOf(key), call);
       if (follows !== null && stands(call)) addTo(this.#unclaimed, placeOf(key, follows.key), call);
-      if (!executor.call.rules.checksMovedCalls) continue;
-      if (fate === "unknown") this.#unknown.push(call);
-      if (fate === "repeated" && (follows?.fate === "failed" || follows?.fate === "unknown")) {
-        const path = pathsAround(key).findLast((one) => !follows.key.startsWith(one));
-        if (path !== undefined) this.#catchScopes.set(path, call);
-      }
+    }
+    if (executor.call.rules.checksMovedCalls) {
+      this.#unknown = checks.calls.filter(({ fate }) => fate === "unknown");
+      this.#catchScopes = catchScopesOf(checks.calls);
+      for (const call of checks.calls)
+        if (stands(call) && call.follows !== null)
+          this.#successors.set(`${shapeOf(call.key)}#${call.follows.key}`, call);
     }
   }
 
@@ -142,7 +146,8 @@ export class ForkCheck {
   /** Notes that the fork has made the old call of this key. Returns a reason to block if the two may not be the same call. */
   readonly #againstOldCall = (operation: Operation): string | null => {
     const call = this.#calls.get(operation.key);
-    if (call === undefined) return this.#againstCatchScopes(operation);
+    if (call === undefined)
+      return this.#againstClosedScopes(operation) ?? this.#againstCatchScopes(operation);
     const wasSkipped = this.#states.get(call) === "skipped";
     this.#states.set(call, "made");
     this.#results.get(counterOf(call.key))?.delete(call);
@@ -179,6 +184,26 @@ export class ForkCheck {
     else return `the old run made that call after ${before}, and the fork makes it from elsewhere`;
     return null;
   };
+
+  /**
+   * Notes the scopes of a new call. The old run may have made it from the same place in another scope of that name. If the fork has used
+   * that scope up for other work before it got here, its scopes have shifted.
+   */
+  #againstClosedScopes({ key, follows }: Operation): string | null {
+    if (this.#successors.size === 0) return null;
+    for (const path of pathsAround(key))
+      if (!this.#entered.has(path)) this.#entered.set(path, follows);
+    const branch = this.#branches.get(follows) ?? "";
+    const old = this.#successors.get(`${shapeOf(key)}#${branch}`);
+    if (old === undefined || this.#states.has(old)) return null;
+    const path = outermostScope(old.key, key);
+    if (path === undefined || branch.startsWith(path)) return null;
+    // The items of a map are entered from one place, and an open scope may still make its call.
+    if (this.#branches.get(this.#entered.get(path) ?? follows) === branch) return null;
+    for (const other of this.#executor.operations.pending())
+      if (other.key.startsWith(path)) return null;
+    return `the old run made that call as ${old.key}`;
+  }
 
   /** Ordinary work in a scope that was error handling in the old run may be the old run's next scope of that name. */
   #againstCatchScopes({ key, facts }: Operation): string | null {
@@ -298,6 +323,29 @@ export class ForkCheck {
   #isOnly(key: string): boolean {
     return (this.#shapes.get(shapeOf(key)) ?? 1) === 1;
   }
+}
+
+/**
+ * Returns the scopes that the old run opened to handle a failure, by path, each with its first call. That has `afterFailure: "repeat"`,
+ * and follows the failed call or the end of a scope around it, such as the last compensation of a saga.
+ */
+function catchScopesOf(calls: readonly OldCall[]): Map<string, OldCall> {
+  const failures = calls.filter(({ fate }) => fate === "failed" || fate === "unknown");
+  const failed = new Set(failures.flatMap(({ key }) => [key, ...pathsAround(key)]));
+  const scopes = new Map<string, OldCall>();
+  for (const call of calls) {
+    const { key, fate, follows } = call;
+    if (fate !== "repeated" || follows === null || follows.fate === "repeated") continue;
+    const path = outermostScope(key, follows.key);
+    if (path !== undefined && failed.has(outermostScope(follows.key, key) ?? follows.key))
+      scopes.set(path, call);
+  }
+  return scopes;
+}
+
+/** Returns the path of the outermost scope that contains `key` but not `other`. */
+function outermostScope(key: string, other: string): string | undefined {
+  return pathsAround(key).findLast((path) => !other.startsWith(path));
 }
 
 function hasResult({ fate }: OldCall): boolean {
