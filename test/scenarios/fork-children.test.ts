@@ -162,6 +162,41 @@ describeModes(MODES, (mode, test) => {
     expect(await fork.waitForCompletion()).toBe("ada late 2");
   });
 
+  for (const { stopped, charges, isRefused } of [
+    { stopped: [undefined], charges: true, isRefused: true },
+    { stopped: ["restart", "restart"], charges: true, isRefused: true },
+    { stopped: ["resume"], charges: true, isRefused: false },
+    { stopped: ["restart"], charges: false, isRefused: false },
+  ] as const) {
+    test(`fork: resumes a child after stopped forks with children: ${JSON.stringify(stopped)} (charged: ${charges})`, async () => {
+      const keys = new Set<string>();
+      let isFixed = false;
+      const pay = defineWorkflow({ name: "pay", version: 1 }, async (ctx) => {
+        if (charges)
+          await ctx.step("charge", ({ idempotencyKey }) => void keys.add(idempotencyKey));
+        if (!isFixed) throw new Error("a bug");
+      });
+      const queue = defineQueue({ name: "q", concurrency: 1 });
+      const sale = defineWorkflow({ name: "sale", version: 1, queue }, async (ctx) =>
+        ctx.runChild(pay),
+      );
+      await using runtime = await openIn(mode, [sale, pay]);
+      await errorOf(runtime.runWorkflow(sale, undefined, { workflowId: "sale" }));
+      isFixed = true;
+      await runtime.getQueue("q").pause();
+      for (const children of stopped)
+        await (await runtime.getRun("sale").fork({ queued: true, children })).terminate();
+      await runtime.getQueue("q").resume();
+      let fork = runtime.getRun("sale").fork({ children: "resume" });
+      if (isRefused) {
+        await expect(fork).rejects.toThrow(/child:pay#0.*run 1/);
+        fork = runtime.getRun("sale", { runNumber: 1 }).fork({ children: "resume" });
+      }
+      await (await fork).waitForCompletion();
+      expect(keys.size).toBe(charges ? 1 : 0);
+    });
+  }
+
   test("fork: handles of copied starts keep their generated workflow ids", async () => {
     const sale = defineWorkflow({ name: "sale", version: 1 }, async (ctx) => {
       const other = await ctx.startWorkflow(mail, "ada");

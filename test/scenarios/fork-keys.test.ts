@@ -189,6 +189,15 @@ test.each([
   },
 );
 
+test("a fork lists a child that starts over although its only step had no answer", async () => {
+  const pay = workflow((ctx) => ctx.step("charge", reset), "pay");
+  await using shop = await ended(
+    workflow((ctx) => ctx.runChild(pay)),
+    pay,
+  );
+  expect((await shop.fork()).restartedChildren).toEqual(["child:pay#0"]);
+});
+
 test("a fork replaces one that has diverged, but no other run that has", async () => {
   const job = (isFixed: boolean) =>
     workflow(async (ctx) => {

@@ -63,7 +63,7 @@ export async function relativesOf(
 /** Refuses a fork under the source's own workflow id if the source still runs, or if a relative has taken over its work. */
 export async function checkSuccessor(
   run: RunView,
-  { from }: ForkRequest,
+  { from, children }: ForkRequest,
   parts: GroupParts,
 ): Promise<void> {
   const { workflowId, status } = asReplaced(run, parts);
@@ -71,6 +71,30 @@ export async function checkSuccessor(
   if (from !== null) return;
   await checkOtherForks(run, parts);
   if (status !== "completed") await checkForksAbove(run, parts);
+  if (children === "resume") await checkDroppedChildren(asReplaced(run, parts), parts);
+}
+
+/**
+ * A fork that starts a failed child over drops the child's events. If it ends before the new start, its own fork has no child to resume.
+ * @throws {ForkRefusedError} when `fork` is such a run and has had no effect, so that the run with the child can be forked instead.
+ */
+async function checkDroppedChildren(fork: RunView, parts: GroupParts): Promise<void> {
+  const { applyLoop, reader } = parts;
+  const { workflowId } = fork;
+  const start = reader.eventAt(fork, 0)?.command;
+  const from = start?.type === "RunStart" ? start.forkedFrom : undefined;
+  // Only a fork without `from`, under the same id and with the same input, inherits the keys of the root scope.
+  if (from?.inherited?.keyOwners[0]?.path !== "" || from.inherited.resumesChildren) return;
+  const source = applyLoop.machine.findRun(workflowId, from.runNumber);
+  if (source === undefined || (await hadEffect(fork, reader))) return;
+  const kept = new Set((await readSourceHistory(fork, reader)).events.map(({ key }) => key));
+  for (const end of (await readSourceHistory(source, reader)).events) {
+    const child = kept.has(end.key) ? undefined : childOf(end, parts);
+    if (child === undefined || !(await mayHaveActed(child, reader))) continue;
+    const unclear = `it was to start ${end.key} over; to resume that child, fork run ${source.runNumber} instead`;
+    throw new ForkRefusedError({ workflowId, index: 0, unclear });
+  }
+  await checkDroppedChildren(source, parts);
 }
 
 /** Returns a run's stored ancestors, its parent first, each with the key of the operation by which it started its child. */
@@ -193,26 +217,36 @@ async function hadEffect(fork: RunView, reader: RunReader): Promise<boolean> {
   );
 }
 
-/** Returns the keys of the children that a fork may start over, except those that are known to have completed no step. */
+/** Returns the keys of the children that a fork may start over, except those that are known to have had no effect. */
 export async function childrenThatRepeat(
   { events, repaired }: ForkSource,
   plan: ForkPlan,
-  { applyLoop, reader }: GroupParts,
+  parts: GroupParts,
 ): Promise<string[]> {
   const ends = new Map(
     events.filter(({ type }) => type === "ChildEnded").map((end) => [end.key, end]),
   );
   const keys: string[] = [];
   for (const key of [...repeatedKeys(events, plan).filter(isChildKey), ...plan.openChildren]) {
-    const { childEnd: end, outcome } = ends.get(key) ?? {};
+    const end = ends.get(key);
     // A completed child runs again only if a compensation has undone it, so it repeats no work that still stands.
-    if (outcome === "completed" || repaired.has(key)) continue;
-    const child =
-      end && "workflowId" in end ? applyLoop.machine.findRun(end.workflowId) : undefined;
-    const own = child?.runNumber === 1 && (await readSourceHistory(child, reader)).events;
-    if (own === false || own.some(isEffect)) keys.push(key);
+    if (end?.outcome === "completed" || repaired.has(key)) continue;
+    const child = end && childOf(end, parts);
+    if (child === undefined || (await mayHaveActed(child, parts.reader))) keys.push(key);
   }
   return keys;
+}
+
+/** For the end of a child that did not complete, returns the newest stored run of its workflow id. */
+function childOf({ childEnd: end }: EventSummary, { applyLoop }: GroupParts): RunView | undefined {
+  return end && "workflowId" in end ? applyLoop.machine.findRun(end.workflowId) : undefined;
+}
+
+/** False only for the first run of a child in which no call has succeeded or gone unanswered. */
+async function mayHaveActed(child: RunView, reader: RunReader): Promise<boolean> {
+  if (child.runNumber > 1 || (child.startedSteps?.length ?? 0) > 0) return true;
+  const { events } = await readSourceHistory(child, reader);
+  return events.some((event) => isEffect(event) || event.isUnanswered);
 }
 
 /** True for the end of a child that has been forked since, under its own workflow id. */
