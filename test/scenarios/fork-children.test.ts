@@ -162,13 +162,16 @@ describeModes(MODES, (mode, test) => {
     expect(await fork.waitForCompletion()).toBe("ada late 2");
   });
 
-  for (const { stopped, charges, isRefused } of [
-    { stopped: [undefined], charges: true, isRefused: true },
-    { stopped: ["restart", "restart"], charges: true, isRefused: true },
-    { stopped: ["resume"], charges: true, isRefused: false },
-    { stopped: ["restart"], charges: false, isRefused: false },
+  for (const { stop, stopped, charges, isRefused } of [
+    { stop: "terminate", stopped: [undefined], charges: true, isRefused: true },
+    { stop: "terminate", stopped: ["restart", "restart"], charges: true, isRefused: true },
+    { stop: "terminate", stopped: ["resume"], charges: true, isRefused: false },
+    { stop: "terminate", stopped: ["restart"], charges: false, isRefused: false },
+    { stop: "cancel", stopped: [undefined], charges: true, isRefused: true },
+    { stop: "cancel", stopped: ["resume"], charges: true, isRefused: false },
+    { stop: "cancel", stopped: ["restart"], charges: false, isRefused: false },
   ] as const) {
-    test(`fork: resumes a child after stopped forks with children: ${JSON.stringify(stopped)} (charged: ${charges})`, async () => {
+    test(`fork: charges at most once after a ${stop} of queued forks with children: ${stopped.map(String).join()} (charged: ${charges})`, async () => {
       const keys = new Set<string>();
       let isFixed = false;
       const pay = defineWorkflow({ name: "pay", version: 1 }, async (ctx) => {
@@ -184,8 +187,12 @@ describeModes(MODES, (mode, test) => {
       await errorOf(runtime.runWorkflow(sale, undefined, { workflowId: "sale" }));
       isFixed = true;
       await runtime.getQueue("q").pause();
-      for (const children of stopped)
-        await (await runtime.getRun("sale").fork({ queued: true, children })).terminate();
+      for (const children of stopped) {
+        const waiting = await runtime.getRun("sale").fork({ queued: true, children });
+        await waiting[stop]();
+        await errorOf(waiting.waitForCompletion());
+      }
+      expect(await statusesOf(runtime, "pay")).toEqual(["failed"]);
       await runtime.getQueue("q").resume();
       let fork = runtime.getRun("sale").fork({ children: "resume" });
       if (isRefused) {

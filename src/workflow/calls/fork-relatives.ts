@@ -87,11 +87,12 @@ async function checkDroppedChildren(fork: RunView, parts: GroupParts): Promise<v
   if (from?.inherited?.keyOwners[0]?.path !== "" || from.inherited.resumesChildren) return;
   const source = applyLoop.machine.findRun(workflowId, from.runNumber);
   if (source === undefined || (await hadEffect(fork, reader))) return;
-  const kept = new Set((await readSourceHistory(fork, reader)).events.map(({ key }) => key));
+  const { events } = await readSourceHistory(fork, reader);
+  const kept = new Set(events.filter(({ type }) => type === "Sent").map(({ key }) => key));
   for (const end of (await readSourceHistory(source, reader)).events) {
     const child = kept.has(end.key) ? undefined : childOf(end, parts);
     if (child === undefined || !(await mayHaveActed(child, reader))) continue;
-    const unclear = `it was to start ${end.key} over; to resume that child, fork run ${source.runNumber} instead`;
+    const unclear = `it was to start ${end.key} over; to resume that child, fork run ${source.runNumber} instead (--run ${source.runNumber})`;
     throw new ForkRefusedError({ workflowId, index: 0, unclear });
   }
   await checkDroppedChildren(source, parts);
@@ -207,13 +208,25 @@ async function checkResent(
   }
 }
 
-/** False only for a fork that failed or was terminated before any step or call of its own can have taken effect. */
+/** False only for a fork that has ended before any step or call of its own can have taken effect. */
 async function hadEffect(fork: RunView, reader: RunReader): Promise<boolean> {
-  if (fork.status !== "failed" && fork.status !== "terminated") return true;
+  if (!["failed", "terminated", "cancelled"].includes(fork.status)) return true;
   const { events } = await readSourceHistory(fork, reader);
+  // A cancellation cuts steps off without a record.
+  if (fork.status === "cancelled" && !isCancelledInQueue(events)) return true;
   const own = events.filter(({ runId }) => runId && Buffer.compare(runId, fork.runId) === 0);
   return (
     (fork.startedSteps?.length ?? 0) > 0 || own.some((event) => isEffect(event) || isUnknown(event))
+  );
+}
+
+/** True if a Cancel has admitted the fork. A child's start that was never sent shows that nothing was dispatched between the two events. */
+function isCancelledInQueue(events: readonly EventSummary[]): boolean {
+  const at = events.findLastIndex(({ type }) => type === "Admit");
+  const [admit, cancel, ...later] = events.slice(at);
+  if (cancel?.type !== "Cancel" || cancel.time !== admit?.time) return false;
+  return later.some(
+    ({ type, key, after }) => type === "Checkpoint" && isChildKey(key) && after < at,
   );
 }
 

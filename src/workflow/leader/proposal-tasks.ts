@@ -218,7 +218,13 @@ export class SendTask extends SimpleTask implements ProposalOwner {
     const queue = pendingSends.get(this.slot) ?? [];
     pendingSends.set(this.slot, queue);
     queue.push(this);
-    this.#prepare();
+    // A child that is started only to be cancelled would still run its first steps, as when a fork is cancelled in its queue.
+    const { cancelledBy } = this.operation.scope;
+    const { run, executor } = this.slot;
+    // Older replay rules would give the function a copy of the error instead of its scope's.
+    if (cancelledBy !== null && run.cancelRequested && executor?.call.rules.waitsForCleanUp)
+      this.#prepareFailed(cancelledBy);
+    else this.#prepare();
   }
 
   #prepare(): void {
