@@ -11,7 +11,8 @@ test("a start that waits for a run to end retries with backoff, and leaves no ti
     task.proposalSettled({ type: "committed", result: { type: "ignored", reason: "notReached" } });
   };
   const slot = { run: { workflowId: "parent", runId: "1" } };
-  const options = { slot, operation: { key: "start:0" }, term: 1, owner: { scheduler, propose } };
+  const operation = { key: "start:0", scope: { cancelledBy: null } };
+  const options = { slot, operation, term: 1, owner: { scheduler, propose } };
   const call = { type: "Start" };
   const work = { prepare: () => Promise.resolve(call), child: undefined };
   const task = new SendTask(
