@@ -233,7 +233,11 @@ class Fork {
     for (let seq = this.#command.start.forkedFrom.copiedThrough + 1; seq < historyLength; seq += 1)
       later.push(copyOf(this.#recordOf(seq)).command);
     const shares = divideOwed(owed, { carried: events.map(({ command }) => command), later });
-    run.owed = shares.fork;
+    // A source that was stopped before it retried a compensation has no event of it. A repair that copies its whole history resumes at
+    // the same place. Only plans of `LEVELS.forkKeys` have `pendingBefore`; older members drop such a debt.
+    const resumesAtEnd =
+      later.length === 1 && this.#command.start.forkedFrom.inherited?.pendingBefore;
+    run.owed = resumesAtEnd ? owed.filter((key) => !shares.source.includes(key)) : shares.fork;
     return shares.source;
   }
 

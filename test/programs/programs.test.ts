@@ -62,6 +62,7 @@ for (const [seed, name] of [
   [791_357, "a fork is blocked in a scope that has the name of the finally after it"],
   [793_351, "a fork that cannot resume a child, because its source dropped it, is refused"],
   [794_492, "a fork warns of a kept step that it does not undo, even in a saga named undo"],
+  [802_361, "the fork of a blocked fork owes the compensation that neither has retried"],
 ] as const) {
   slowTest(`${name} (--seed ${seed})`, async () => {
     expect((await outcomeOf(seed)).violations).toEqual([]);

@@ -130,6 +130,23 @@ describeModes(MODES, (mode, test) => {
     expect(await attention(shop.runtime)).toEqual([`2 terminated compensation ${REFUND}`]);
   });
 
+  test("a compensation stays owed through several forks that are terminated before it has ended", async () => {
+    await using shop = await open("completed");
+    await shop.first.waitForCompletion();
+    const run = shop.runtime.getRun("order");
+    shop.state.hangs = true;
+    for (const runNumber of [2, 3]) {
+      await (await run.fork({ from: REFUND })).terminate();
+      expect(await attention(shop.runtime)).toEqual([
+        `${runNumber} terminated compensation ${REFUND}`,
+      ]);
+    }
+    shop.state.hangs = false;
+    shop.state.broken.clear();
+    await (await run.fork({ from: REFUND })).waitForCompletion();
+    expect(await attention(shop.runtime)).toEqual([]);
+  });
+
   test("a fork takes over a failure that it copies, unless that was dismissed", async () => {
     await using shop = await open("completed");
     const { runtime } = shop;
