@@ -317,6 +317,7 @@ class Fork {
     const changes = this.#changes;
     const from = this.#source;
     if (command.type !== "Signal" && command.type !== "Update") return event;
+    const move = { from, to: run, movesCopies: this.#command.movesCopies };
     const isSameId = from.workflowId === run.workflowId;
     const { workflowId, runNumber } = run;
     const { machineTime } = changes;
@@ -333,12 +334,12 @@ class Fork {
       // sender's repeat would be handled a second time.
       const mayRetain = command.keepId && this.#command.start.forkedFrom.inherited !== undefined;
       if (mayRetain && known?.outcome !== "done") retain("signal", command.requestId);
-      else moveRequest(command, { from, to: run }, changes);
+      else moveRequest(command, move, changes);
       return event;
     }
     const isOpen = known?.kind === "update" && known.outcome === "done" && !known.answerSeq;
     if (isSameId && isOpen && known.runNumber === from.runNumber) {
-      moveRequest(command, { from, to: run }, changes);
+      moveRequest(command, move, changes);
       return event;
     }
     // The fork handles the update again, but a result that a caller has received must not change. So the fork's copy gets a new id, unless

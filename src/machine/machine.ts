@@ -278,6 +278,12 @@ export class Machine {
     return requestResult(command, this.#source);
   }
 
+  /** Returns a view of the state for the leader's use of apply's functions. Nothing may be changed through it. */
+  view(): BatchChanges {
+    const { machineTime, endedRuns } = this;
+    return new BatchChanges(this.#state, { ...this.#source, machineTime, endedRuns });
+  }
+
   /** Returns the result of a stream write that has been applied. Reads the state. */
   streamedResult(command: StreamWrite): StreamedResult {
     return streamedResult(this.#source, this.#runs.get(command.workflowId), command);

@@ -81,28 +81,44 @@ export function retainRequest(
   putRunRecord(run, changes);
 }
 
+/** A continuation or a fork takes over messages of an earlier run of its workflow id. */
+interface Move {
+  readonly from: RunName;
+  readonly to: MachineRun;
+  readonly movesCopies: boolean | undefined;
+}
+
 /**
  * Points a request at the run that takes over its message in a continue-as-new or a fork, so that a repeat or a waiting caller finds that
- * run.
+ * run. Without `movesCopies`, it writes the rows that releases through 0.5.0 write, unless they stop there (copied-messages.ts).
  */
-export function moveRequest(
-  command: CallCommand,
-  { from, to }: { readonly from: RunName; readonly to: MachineRun },
-  changes: BatchChanges,
-): void {
-  const { workflowId, requestId, type } = command;
-  const key = requestKey(workflowId, requestId);
-  const record = readValue(changes, key, decodeRequestRecord);
-  // There is nothing to move if the request has expired, or if the signal came with a start and the id is that of the start.
-  if (record?.kind !== REQUEST_KINDS[type] || record.outcome !== "done") return;
-  if (record.runNumber !== from.runNumber) return;
+export function moveRequest(command: CallCommand, move: Move, changes: BatchChanges): void {
+  const { from, to, movesCopies = false } = move;
+  const request = movesCopies ? { ...command, workflowId: to.workflowId } : command;
+  const { workflowId, requestId } = request;
+  const record = acceptedRequest(request, from, changes);
+  if (record === undefined) return;
   const moved = { ...record, runNumber: to.runNumber };
   if (record.kept !== true) {
-    changes.putReadable(key, encodeRequestRecord(moved));
-    return;
-  }
-  changes.remove(heldKey(from, requestId));
-  retainRequest(command, moved, changes);
+    changes.putReadable(requestKey(workflowId, requestId), encodeRequestRecord(moved));
+  } else if (movesCopies) {
+    forgetRequest(request, changes);
+    retainRequest(request, { ...moved, heldBy: undefined }, changes);
+  } else if (changes.runs.get(workflowId)?.runNumber === (record.heldBy ?? to.runNumber)) {
+    changes.remove(heldKey(from, requestId));
+    retainRequest(request, moved, changes);
+  } else moveRequest(command, { from, to, movesCopies: true }, changes);
+}
+
+/** Returns the request of a message that a run has accepted; undefined if it has expired, or the id is that of the start it came with. */
+export function acceptedRequest(
+  { type, workflowId, requestId }: RequestName,
+  { runNumber }: RunName,
+  source: RunSource,
+): RequestRecord | undefined {
+  const record = readValue(source, requestKey(workflowId, requestId), decodeRequestRecord);
+  const isAccepted = record?.kind === REQUEST_KINDS[type] && record.outcome === "done";
+  return isAccepted && record.runNumber === runNumber ? record : undefined;
 }
 
 /** Deletes a request if it is stored. */

@@ -17,7 +17,13 @@
 import { type HistoryLimits, historyLimitStatus } from "../model/base/limits.ts";
 import { rulesOf } from "../model/base/replay-rules.ts";
 import { firstMessage } from "../model/commands/call-commands.ts";
-import type { RunUnhandled, SeqRange, UpdateCompleted } from "../model/commands/command.ts";
+import type {
+  RunUnhandled,
+  SeqRange,
+  Signal,
+  Update,
+  UpdateCompleted,
+} from "../model/commands/command.ts";
 import {
   decodeRequestRecord,
   encodeRequestRecord,
@@ -86,7 +92,7 @@ export function applyUnhandled(
   const keepsFirst =
     start.type === "RunStart" && firstMessage(start) && !ranges.some(({ from }) => from === 0);
   const unhandled = messagesIn(run, ranges, changes);
-  for (const [seq, requestId] of unhandled)
+  for (const [seq, { requestId }] of unhandled)
     if (seq > 1 || !keepsFirst) freeId(run, { workflowId, requestId }, changes);
   const unknownSeqs = [...messagesIn(run, unknown, changes).keys()];
   const hasFailed = run.status === "failed" || run.status === "timedOut";
@@ -107,20 +113,19 @@ export function applyUnhandled(
   return APPLIED;
 }
 
-/** Returns the request ids of the signals and updates in these ranges, by ascending seq. */
-function messagesIn(
+/** Returns the signals and updates in these ranges, by ascending seq. */
+export function messagesIn(
   run: RunView,
   ranges: readonly SeqRange[],
   changes: BatchChanges,
-): Map<number, Uint8Array> {
+): Map<number, Signal | Update> {
   const recordOf = recordsOf(run, changes);
-  const messages = new Map<number, Uint8Array>();
+  const messages = new Map<number, Signal | Update>();
   let seq = 0;
   for (const { from, through } of ranges.toSorted((one, other) => one.from - other.from)) {
     for (seq = Math.max(seq, from); seq <= through && seq < run.historyLength; seq += 1) {
       const { command } = copyOf(recordOf(seq));
-      if (command.type === "Signal" || command.type === "Update")
-        messages.set(seq, command.requestId);
+      if (command.type === "Signal" || command.type === "Update") messages.set(seq, command);
     }
   }
   return messages;

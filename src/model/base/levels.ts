@@ -86,4 +86,9 @@ export const LEVELS = {
   forkKeys: 6,
   /** `RunStart.awaitsEnd` and `RunClosing.onlyCleanUp`. Until then, a start goes to a run that is ending. */
   endingRuns: 6,
+
+  /** A Retire may name the requests of any queue. Older members stop if its name and their prefix are longer than a workflow id. */
+  longRequestNames: 7,
+  /** `movesCopies` of a continuation, a fork or an adoption (machine/copied-messages.ts). */
+  copiedMessages: 7,
 } as const;

@@ -95,6 +95,9 @@ export const RETENTION: Retention = Object.freeze({
  */
 export const FOREVER_MS = 31_557_600_000_000;
 
+// The leader keeps its commands within the next five limits. Members through 0.5.0 stop at a command that exceeds one, so a higher limit
+// needs a command level.
+
 /** Maximum number of runs in one Retire. */
 export const RETIRE_RUNS_MAX = 256;
 /** Maximum number of requests in one Retire. */

@@ -116,8 +116,14 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [7, 4],
     ]),
   ],
-  // RunContinueAsNew: owed.
-  [22, new Map([[6, LEVELS.leftSagas]])],
+  // RunContinueAsNew: owed, moves_copies.
+  [
+    22,
+    new Map([
+      [6, LEVELS.leftSagas],
+      [7, LEVELS.copiedMessages],
+    ]),
+  ],
   // Retire: held, kept.
   [
     23,
@@ -154,7 +160,7 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [5, LEVELS.stepStarts],
     ]),
   ],
-  // RunFork: place, open_children, inherits, relatives.
+  // RunFork: place, open_children, inherits, relatives, moves_copies.
   [
     34,
     new Map([
@@ -162,14 +168,16 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [4, 3],
       [5, 4],
       [6, 5],
+      [7, LEVELS.copiedMessages],
     ]),
   ],
-  // ChildAdopt: resumes, fork.
+  // ChildAdopt: resumes, fork, moves_copies.
   [
     37,
     new Map([
       [8, 4],
       [9, 4],
+      [10, LEVELS.copiedMessages],
     ]),
   ],
   // RunDelete: unmarks, is_decided, drops_handler.
@@ -195,7 +203,7 @@ export interface CommandLevels {
 }
 
 /** Highest level that this version supports; members publish it. Each release has a level of its own, even if it adds no command. */
-export const COMMAND_LEVEL: number = 6;
+export const COMMAND_LEVEL: number = 7;
 
 const PAYLOAD_MARKS = [METADATA_KEY, TYPE_KEY, ON_FAILURE_KEY].map((key) => `"${key}":`);
 

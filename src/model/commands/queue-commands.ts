@@ -1,7 +1,6 @@
 /** Queues in which runs wait to start: their limits, commands, records and keys. */
 
 import { raftwork } from "../../gen/raftwork.js";
-import { ADMIT_RUNS_MAX } from "../base/limits.ts";
 import { below, END_OF_ID, malformedKey, orderedNumber, parseNumber } from "../state/key-parts.ts";
 import type { KeyRange } from "../state/state-reader.ts";
 import {
@@ -100,11 +99,11 @@ const LIMITS: MessageCodec<QueueLimits> = messageCodec("QueueLimits", raftwork.Q
 /** Encodings of the queue commands, by type. */
 export const QUEUE_FORMS: FormsOf<Admit | QueueSet> = {
   Admit: tableForm(32, "Admit", {
-    runs: list(refFromWire, ADMIT_RUNS_MAX),
+    runs: list(refFromWire),
     queue: name,
     windowMs: uint64,
     nextInCycle: optional(uint32),
-    stepKeys: optional(list(text, ADMIT_RUNS_MAX)),
+    stepKeys: optional(list(text)),
   }),
   QueueSet: commandForm(35, "queueSet", {
     message: raftwork.QueueSet,

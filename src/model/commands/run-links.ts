@@ -6,7 +6,7 @@
  */
 
 import { raftwork } from "../../gen/raftwork.js";
-import { DELIVER_ROWS_MAX, type HistorySize } from "../base/limits.ts";
+import { type HistorySize } from "../base/limits.ts";
 import type { RunStatusName } from "../base/names.ts";
 import { below, END_OF_ID, orderedNumber } from "../state/key-parts.ts";
 import { keyInRun, parseKeyInRun, type RunName } from "../state/state-keys.ts";
@@ -158,6 +158,7 @@ export const LINK_FORMS: FormsOf<Send | Sent | ChildEnded | ChildAdopt | Deliver
       restart: restart === null ? null : startToWire(restart),
       resumes: resume === undefined ? null : true,
       fork: resume?.fork ? forkToWire(resume.fork) : null,
+      movesCopies: resume?.fork?.movesCopies ?? null,
     }),
     fromWire: (wire): ChildAdopt => ({
       type: "ChildAdopt",
@@ -274,9 +275,6 @@ function deliverFromWire(wire: raftwork.Deliver.$Properties): Deliver {
       key: keyFromWire(row.key, "OutboxRow.key"),
     }),
   );
-  if (rows.length > DELIVER_ROWS_MAX) {
-    malformed("Deliver.rows", `at most ${DELIVER_ROWS_MAX}`, `${rows.length}`);
-  }
   return { type: "Deliver", rows };
 }
 

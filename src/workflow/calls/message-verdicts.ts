@@ -200,7 +200,10 @@ export class MessageVerdicts {
       "cannot replay an ended run to find its unhandled messages; one that is sent again with its id may count as a duplicate",
     );
     if (proposals.knownLevel < LEVELS.unknownMessages) return null;
-    return { unhandled: [unseen], unknown: [{ from: passed + 1, through }] };
+    return {
+      unhandled: [unseen],
+      unknown: through > passed ? [{ from: passed + 1, through }] : [],
+    };
   }
 
   /** Returns null if no node has code that fits the run. */

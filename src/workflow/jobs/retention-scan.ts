@@ -183,6 +183,7 @@ export class RetentionScan {
       foreverRuns,
       retention,
       state,
+      knownLevel: proposals.knownLevel,
       retentionOf: mayRaise ? this.#retentions() : undefined,
     });
     for (let scan = plan.nextScan(); scan !== null; scan = plan.nextScan()) {
