@@ -13,6 +13,20 @@ export class MalformedBytesError extends RaftworkError {
   }
 }
 
+/** Raftwork built a log command that it could not read back, and did not write it. The message names the field. */
+export class CommandRefusedError extends RaftworkError {
+  readonly code = "ERR_COMMAND_REFUSED";
+  readonly retryable = false;
+
+  constructor({ cause }: { cause: unknown }) {
+    super(
+      `A command was not written to the log, because no node could read it (${cause instanceof Error ? cause.message : String(cause)}). ` +
+        "This is a bug in Raftwork; please report it",
+      { cause },
+    );
+  }
+}
+
 /** The log has a command that this version does not know: a newer node wrote it. */
 export class UnknownCommandError extends RaftworkError {
   readonly code = "ERR_UNKNOWN_COMMAND";

@@ -8,7 +8,7 @@ import { createHash } from "node:crypto";
 import { pause } from "../cluster/removal.ts";
 import { DatabaseMismatchError } from "../errors/index.ts";
 import { LEVELS } from "../model/base/levels.ts";
-import { encodeCommand } from "../model/commands/command.ts";
+import { checkCommand, encodeCommand } from "../model/commands/command.ts";
 import { levelOfAll } from "../model/commands/members.ts";
 import { encodeBatch } from "../model/wire/batch.ts";
 import { NO_BYTES } from "../raft/types.ts";
@@ -32,10 +32,15 @@ export class Environment {
   /** The end of this node's boot id. It shows the value to other nodes, because the table has no column for that. */
   readonly tag: string;
   readonly #parts: EnvironmentParts;
+  /** The command of `firstEntry`. It does not pass `Proposals`, so it is checked when the node opens. */
+  readonly #hold: Uint8Array;
 
   constructor(parts: EnvironmentParts) {
     this.#parts = parts;
     this.tag = createHash("sha256").update(parts.name).digest("hex").slice(0, 12);
+    const hold = { environment: parts.name, requestId: new Uint8Array(16), holds: true };
+    this.#hold = encodeCommand({ type: "EnvironmentSet", ...hold });
+    checkCommand(this.#hold);
   }
 
   /** Call it before the node registers. @throws {DatabaseMismatchError} if the cluster runs in another environment. */
@@ -51,9 +56,7 @@ export class Environment {
 
   /** Returns the first entry of a term of this node. Its time is 0, so that the hold gets the time of the copy's last change. */
   firstEntry(): Uint8Array {
-    if (!this.#isForeign) return NO_BYTES;
-    const command = { environment: this.#parts.name, requestId: new Uint8Array(16), holds: true };
-    return encodeBatch(0, [encodeCommand({ type: "EnvironmentSet", ...command })]);
+    return this.#isForeign ? encodeBatch(0, [this.#hold]) : NO_BYTES;
   }
 
   /** Returns the error with which a member must stop if the cluster runs under another value, or will once it is released. */

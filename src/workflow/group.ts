@@ -163,6 +163,8 @@ export class WorkflowGroup {
     this.#proposals = new Proposals({
       log,
       scheduler,
+      logger: options.logger,
+      state: () => this.#applyLoop.machine.view(),
       levels,
       inFlightBytesMax,
       times: this.times,

@@ -5,7 +5,7 @@
  * number, and a request id for deduplication.
  */
 
-import { UnknownCommandError } from "../../errors/index.ts";
+import { CommandRefusedError, UnknownCommandError } from "../../errors/index.ts";
 import { raftwork } from "../../gen/raftwork.js";
 import { MessageReader } from "../../util/protobuf.ts";
 import { undecodable } from "../wire/wire.ts";
@@ -236,6 +236,20 @@ export function decodeCommand(
   }
   if (command === null) throw new UnknownCommandError(at);
   return command;
+}
+
+const NOT_IN_LOG = { group: 0, index: 0 };
+
+/**
+ * Decodes a command before it is appended, as every node will once it is committed.
+ * @throws {CommandRefusedError} if that fails. In the log, the command would stop every node.
+ */
+export function checkCommand(encoded: Uint8Array): Command {
+  try {
+    return decodeCommand(encoded, NOT_IN_LOG);
+  } catch (cause) {
+    throw new CommandRefusedError({ cause });
+  }
 }
 
 /** Decodes any other well-formed command, with fields in another order or fields added by a newer version. */

@@ -27,6 +27,7 @@ import type { RequestName } from "../../machine/requests.ts";
 import { COMMAND_EXTRA_BYTES } from "../../model/base/limits.ts";
 import {
   type Command,
+  checkCommand,
   decodeCommand,
   encodeCommand,
   type StreamWrite,
@@ -135,6 +136,9 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
       case "tooNew":
         this.#tooNew(outcome);
         return;
+      case "refused":
+        this.#call.reject(outcome.error);
+        return;
       case "lost":
         this.#isLost = true;
         this.start();
@@ -241,6 +245,12 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     const call = this.#call;
     const command = this.#command;
     invariant(!this.#isInFlight, "a call has two attempts in flight");
+    try {
+      // A leader answers bytes that it cannot read with a transport error, after which the call would be retried until its deadline.
+      checkCommand(command);
+    } catch (error) {
+      return call.reject(error);
+    }
     const forwarding = new AbortController();
     this.#forwarding = forwarding;
     this.#isInFlight = true;
@@ -367,7 +377,8 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
         return;
       }
     }
-    const commandLevel = this.#parts.proposals.levelOf(this.#command);
+    // The leader may have added a field, which raises the level.
+    const commandLevel = Math.max(this.#parts.proposals.levelOf(this.#command), knownLevel + 1);
     this.#refused(new UpgradeInProgressError({ call: name, commandLevel, knownLevel }));
   }
 
@@ -482,6 +493,7 @@ function forwardedOf(outcome: ProposalOutcome, parts: GroupParts): Forwarded {
   if (outcome.type === "committed") return { type: "applied", index: parts.applyLoop.appliedIndex };
   if (outcome.type === "lost") return { type: "unknown" };
   if (outcome.type === "tooNew") return outcome;
+  if (outcome.type === "refused") return { type: "failed", failure: failureOf(outcome.error) };
   if (outcome.reason !== "overloaded") return { type: "refused" };
   const { inFlightBytes } = parts.proposals;
   return { type: "overloaded", limitBytes: parts.inFlightBytesMax, inFlightBytes };

@@ -36,7 +36,7 @@ import { Fifo } from "../../util/fifo.ts";
 import { MinHeap } from "../../util/min-heap.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { Registry } from "../execution/registry.ts";
-import type { ProposalOutcome, Proposals } from "../leader/proposals.ts";
+import { type ProposalOutcome, type Proposals, REFUSAL_PAUSE_MS } from "../leader/proposals.ts";
 
 export interface StartQueuesOptions {
   readonly machine: () => Machine;
@@ -312,6 +312,11 @@ export class StartQueues {
       // The state's counts are complete again, so the next `#choose` can tell whether these keys have capacity, or when they will.
       for (const key of usedUp) queue.waiting.release(key);
       if (type !== "committed") for (const run of runs) this.#enqueue(run);
+      if (type === "refused") {
+        this.#changed.delete(queue.name);
+        queue.dueAt = this.#options.machineTimeNow() + REFUSAL_PAUSE_MS;
+        return this.#arm();
+      }
       this.#changed.add(queue.name);
       // After a failure, wait for the next event: a log that refuses proposals would be retried in a loop.
       if (type === "committed") this.admitChanged();

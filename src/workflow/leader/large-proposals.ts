@@ -6,7 +6,6 @@
  */
 
 import { OUTSIDE_SHARE } from "../../model/base/limits.ts";
-import { decodeCommand } from "../../model/commands/command.ts";
 import type { Proposal } from "../../model/state/replicated-log.ts";
 import { invariant } from "../../util/assert.ts";
 
@@ -43,12 +42,10 @@ export class LargeProposals<Request extends Pick<Proposal, "command" | "source">
    * Submits a proposal, or queues it. Returns false to refuse a client's call for lack of capacity; the engine's own commands are never
    * refused. `logBytes` is the size of all proposals in flight in the log.
    */
-  add(request: Request, logBytes: number): boolean {
+  add(request: Request, workflowId: string, logBytes: number): boolean {
     const { command, source } = request;
     const isLarge = command.length >= LARGE_BYTES;
     const usedBytes = isLarge ? logBytes + this.waitingBytes : this.#waitingCallBytes;
-    const decoded = decodeCommand(command, { group: 0, index: 0 });
-    const workflowId = "workflowId" in decoded ? decoded.workflowId : "";
     const queue = this.#waiting.get(workflowId);
     if (queue === undefined && !isLarge) this.#submit(request);
     else if (source === "outside" && usedBytes >= this.#bytesMax * OUTSIDE_SHARE) return false;

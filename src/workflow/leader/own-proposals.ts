@@ -55,7 +55,8 @@ export class OwnProposals {
       return false;
     }
     if (encoded.length >= LARGE_BYTES) this.#proposals.large.workflows.add(slot.run.workflowName);
-    this.#proposals.propose(encoded, term, "engine", owner);
+    const refusal = this.#proposals.propose(encoded, term, "engine", owner);
+    if (refusal !== null) blockRun(slot, command, refusal);
     return true;
   }
 
@@ -74,6 +75,17 @@ export class OwnProposals {
     const consumedThrough = slot.run.lastSeq;
     this.propose(slot, { type: "RunFail", ...refOf(slot), failure, consumedThrough }, NO_OWNER);
   }
+}
+
+/** Blocks a run whose command was refused. Its task is dropped, so that a retry of the run starts a new one. */
+function blockRun({ tasks, executor }: RunSlot, command: Command, refusal: Error): void {
+  const task = "key" in command ? tasks.get(command.key) : undefined;
+  // Deferred, because the task and the dispatcher are in the middle of their work.
+  queueMicrotask(() => {
+    if (task !== undefined) tasks.delete(task.operation.key);
+    task?.abandon(refusal);
+    executor?.block(refusal);
+  });
 }
 
 /** The commands that are checked against the history's limits. Those that end a run are exempt, because a full run must be able to end. */

@@ -133,7 +133,7 @@ export class ProposalTask extends SimpleTask implements ProposalOwner {
   }
 
   proposalSettled(_outcome: ProposalOutcome): void {
-    // Nothing to do: a committed command reaches the run through apply, and any other outcome means that the term is over.
+    // Nothing to do: a committed command reaches the run through apply, a refused one blocks it, and otherwise the term is over.
   }
 }
 

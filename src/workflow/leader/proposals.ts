@@ -5,10 +5,15 @@
  * The engine's own proposals then wait, at most until the term ends, and clients' calls are refused at once. Large commands also wait for
  * their turn in `LargeProposals`.
  *
+ * Invariant: every command is decoded before it enters the log, because one that cannot be read would stop every node, also after a
+ * restart. Such a command is *refused*: a call rejects, a run is blocked, and a background job tries again later.
+ *
  * The commands of a run commit in the order of their proposal, except that one which waits for its level can be overtaken.
  */
-import { APPLIED } from "../../machine/batch-changes.ts";
+import { APPLIED, type BatchChanges } from "../../machine/batch-changes.ts";
+import { withCopiesMarked } from "../../machine/copied-messages.ts";
 import type { CommandResult } from "../../machine/effects.ts";
+import { type Command, checkCommand, encodeCommand } from "../../model/commands/command.ts";
 import {
   type CommandLevels,
   levelOfCommand,
@@ -19,19 +24,21 @@ import type {
   ProposalSource,
   ReplicatedLog,
 } from "../../model/state/replicated-log.ts";
+import type { Logger } from "../../util/logger.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import { TicketQueue } from "../../util/ticket-queue.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
 import { LARGE_BYTES, LargeProposals } from "./large-proposals.ts";
 
 /**
- * The outcome of a proposal. A `dropped` or `tooNew` command never entered the log. A `lost` one may still commit, because its term ended
- * or the log closed before the outcome was known.
+ * The outcome of a proposal. A `dropped`, `tooNew` or `refused` command never entered the log. A `lost` one may still commit, because its
+ * term ended or the log closed before the outcome was known.
  */
 export type ProposalOutcome =
   | { readonly type: "committed"; readonly result: CommandResult }
   | { readonly type: "dropped"; readonly reason: DropReason }
   | TooNew
+  | { readonly type: "refused"; readonly error: Error }
   | { readonly type: "lost" };
 
 /** The command's level is higher than some member supports. */
@@ -60,6 +67,8 @@ interface ProposalRequest {
 const COMMITTED: ProposalOutcome = { type: "committed", result: APPLIED };
 const LOST: ProposalOutcome = { type: "lost" };
 const NO_TICKET = 0;
+/** Minimum time between log lines about refused commands, and delay before a queue tries again, in ms. */
+export const REFUSAL_PAUSE_MS = 60_000;
 
 /** Passes commands to the log, and reports each outcome to the proposal's owner. */
 export class Proposals {
@@ -76,6 +85,9 @@ export class Proposals {
   /** Ticket and start time of the proposal whose commit latency is being sampled. */
   #timed = NO_TICKET;
   #timedSince = 0;
+  readonly #state: () => BatchChanges;
+  readonly #logger: Logger;
+  #refusalLoggedAt = -Infinity;
   #isClosed = false;
   /** Number of this node's committed proposals. `ProgressWatch` and `BusyTimes` measure the engine's activity by it. */
   committedCount = 0;
@@ -84,6 +96,9 @@ export class Proposals {
   constructor(options: {
     log: ReplicatedLog;
     scheduler: Scheduler;
+    logger: Logger;
+    /** Returns a view of the applied state. */
+    state: () => BatchChanges;
     inFlightBytesMax: number;
     levels?: CommandLevels | undefined;
     /** @defaultValue no timings are recorded */
@@ -93,6 +108,8 @@ export class Proposals {
     this.#levels = options.levels ?? OWN_COMMAND_LEVELS;
     this.#newestLevel = newestOf(this.#levels);
     this.#scheduler = options.scheduler;
+    this.#logger = options.logger;
+    this.#state = options.state;
     this.#times = options.times;
     this.large = new LargeProposals(options.inFlightBytesMax, (request) => {
       request.ticket = this.#requests.add(request);
@@ -130,15 +147,49 @@ export class Proposals {
     return levelOfCommand(command, this.#levels);
   }
 
-  /** Passes a command to the log, which appends it only in `term`, so that a result computed in one term is never proposed in another. */
-  propose(command: Uint8Array, term: number, source: ProposalSource, owner: ProposalOwner): void {
-    if (this.#isClosed) return settleLater(owner, { type: "dropped", reason: "closed" });
+  /**
+   * Passes a command to the log, which appends it only in `term`, so that a result computed in one term is never proposed in another.
+   * Returns the error if the command is refused, which `owner` gets too, and otherwise null.
+   */
+  propose(
+    encoded: Uint8Array,
+    term: number,
+    source: ProposalSource,
+    owner: ProposalOwner,
+  ): Error | null {
+    if (this.#isClosed) {
+      settleLater(owner, { type: "dropped", reason: "closed" });
+      return null;
+    }
+    let decoded: Command;
+    try {
+      decoded = checkCommand(encoded);
+    } catch (error) {
+      return this.#refuse(error as Error, owner);
+    }
+    const marked = withCopiesMarked(decoded, this.#state);
+    const command = marked === decoded ? encoded : encodeCommand(marked);
     // One object serves as the log's proposal and as the entry in `#requests`, which saves an allocation for every command.
-    const request = { command, term, source, owner, ticket: NO_TICKET };
+    this.#submit({ command, term, source, owner, ticket: NO_TICKET }, decoded);
+    return null;
+  }
+
+  #refuse(error: Error, owner: ProposalOwner): Error {
+    const now = this.#scheduler.now();
+    if (now >= this.#refusalLoggedAt + REFUSAL_PAUSE_MS) {
+      this.#refusalLoggedAt = now;
+      this.#logger.error({ err: error }, "refused a command that no node could read");
+    }
+    settleLater(owner, { type: "refused", error });
+    return error;
+  }
+
+  #submit(request: ProposalRequest, decoded: Command): void {
     if (this.#knownLevel < this.#newestLevel && this.#isTooNew(request)) return;
-    if (command.length >= LARGE_BYTES || this.large.waitingBytes > 0) {
-      if (this.large.add(request, this.#log.inFlightBytes)) return;
-      return settleLater(owner, { type: "dropped", reason: "overloaded" });
+    if (request.command.length >= LARGE_BYTES || this.large.waitingBytes > 0) {
+      const workflowId = "workflowId" in decoded ? decoded.workflowId : "";
+      if (this.large.add(request, workflowId, this.#log.inFlightBytes)) return;
+      return settleLater(request.owner, { type: "dropped", reason: "overloaded" });
     }
     request.ticket = this.#requests.add(request);
     if (this.#timed === NO_TICKET && this.#times !== undefined) {
