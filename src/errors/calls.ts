@@ -187,7 +187,11 @@ export class RuntimeClosedError extends RaftworkError {
   readonly retryable = false;
 
   constructor(options: RaftworkErrorOptions = {}) {
-    super("The runtime is closed", options);
+    const { cause } = options;
+    super(
+      `The runtime is closed${cause instanceof RuntimeClosedError ? "" : textOf(cause)}`,
+      options,
+    );
   }
 }
 

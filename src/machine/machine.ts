@@ -95,6 +95,8 @@ export type { RunView };
 
 /** The state machine of one group. */
 export class Machine {
+  /** After `apply` has thrown: the position in its batch of the command that failed; 0 if the batch as a whole did. */
+  failedPosition = 0;
   readonly #group: number;
   readonly #state: StateReader;
   readonly #runs = new ActiveRuns();
@@ -315,13 +317,18 @@ export class Machine {
     const machineTime = Math.max(this.#machineTime, decoded.machineTime);
     const at = { group: this.#group, index: batch.index };
     const row = { machineTime, command: batch.bytes, historyBytes: 0 };
-    const entries = decoded.commands.map((encoded): Entry => {
+    const entries = decoded.commands.map((encoded, position): Entry => {
       row.command = encoded;
       // Each command is copied once, into the history row that it may become, and decoded from there. Its payloads are views, so decoding
       // it from the batch would keep the whole batch in memory.
       const record = encodeHistoryRecord(row);
-      const command = decodeCommandOf(record, encoded.length, at);
-      return { command, record, commandBytes: encoded.length };
+      try {
+        const command = decodeCommandOf(record, encoded.length, at);
+        return { command, record, commandBytes: encoded.length };
+      } catch (error) {
+        this.failedPosition = position;
+        throw error;
+      }
     });
     const before = {
       machineTime,
@@ -333,7 +340,12 @@ export class Machine {
     this.#machineTime = machineTime;
     this.#runs.savedEvents.maybeExpire(machineTime);
     const changes = new BatchChanges(this.#state, before);
-    for (const entry of entries) changes.results.push(this.#applyCommand(entry, changes));
+    try {
+      for (const entry of entries) changes.results.push(this.#applyCommand(entry, changes));
+    } catch (error) {
+      this.failedPosition = changes.results.length;
+      throw error;
+    }
     this.#endedRuns = changes.endedRuns;
     changes.put(MACHINE_KEY, encodeMachineRecord({ machineTime, endedRuns: this.#endedRuns }));
     this.#isApplying = false;

@@ -241,7 +241,7 @@ export class LogHost implements ReplicaHost<Replica> {
   /** Stops the node after a fatal error. */
   fail(error: unknown): void {
     if (this.#isClosed) return;
-    this.#stop();
+    this.#stop({ cause: error });
     this.#logger.error({ err: error }, "the log host stopped: no more writes are acknowledged");
     this.#options.onFatal?.(error);
   }
@@ -392,7 +392,7 @@ export class LogHost implements ReplicaHost<Replica> {
     }
   }
 
-  #stop(): void {
+  #stop(failure?: { readonly cause: unknown }): void {
     this.#isClosed = true;
     this.#outgoing.stop();
     this.#ticker.stop();
@@ -402,7 +402,7 @@ export class LogHost implements ReplicaHost<Replica> {
     this.#pending = null;
     for (const replica of this.#replicas) {
       try {
-        replica.close(new RuntimeClosedError());
+        replica.close(new RuntimeClosedError(failure));
       } catch (error) {
         this.#logger.error(
           { err: error, group: replica.group },

@@ -229,7 +229,8 @@ export class NodeCore {
     } catch (error) {
       core?.events.release();
       await core?.close({ drainMs: 0 });
-      throw error;
+      // A failure closes the node, which is all that an interrupted wait knows.
+      throw error instanceof RuntimeClosedError ? (failure ?? error) : error;
     }
   }
 

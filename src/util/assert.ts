@@ -25,6 +25,7 @@ export function unreachable(value: never): never {
   throw new InvariantError(`unreachable: ${describe(value)}`);
 }
 
+/** Shows only the tag of an object, because a command may have a payload. */
 function describe(value: unknown): string {
-  return JSON.stringify(value) ?? String(value);
+  return JSON.stringify(value, ["type", "kind"]) ?? String(value);
 }

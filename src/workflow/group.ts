@@ -101,7 +101,7 @@ interface WorkflowGroupOptions {
   /** The runtime's `callTimeout` in ms. It limits how long a wait for a result looks for this node's first leader. @defaultValue 10 s */
   readonly callTimeoutMs?: number | undefined;
   readonly nodeId: string;
-  /** The node's data directory, used only to report its size in the node's statistics. @defaultValue none */
+  /** The node's data directory, used only for the node's statistics and in errors. @defaultValue none */
   readonly dataDir?: string | undefined;
   /** Returns the highest log index known here to be committed. @defaultValue the applied index */
   readonly commitIndex?: (() => Promise<number>) | undefined;
@@ -179,6 +179,7 @@ export class WorkflowGroup {
       proposals: this.#proposals,
       scheduler: options.housekeeping,
       saveWaitMs: options.saveWaitMs,
+      dataDir: options.dataDir,
       listener: this.#stateListener(),
       onFatal: options.onFatal,
     });

@@ -14,7 +14,7 @@
  *
  * Invariants: batches are applied in order, each once, and acknowledged once per call of `onEvents`. Each save has all changes since the
  * previous one, and none to a state that a snapshot has replaced. A new leader dispatches nothing before the first entry of its term is
- * applied, because an earlier entry may contain a step's result. An error in `apply` changes nothing and stops the node.
+ * applied, because an earlier entry may contain a step's result. An error in `apply` stops the node, and nothing is saved after it.
  */
 
 import {
@@ -66,6 +66,7 @@ import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { TaskGroup } from "../../util/task-group.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 import type { Proposals } from "../leader/proposals.ts";
+import { commandNames, explainFailure, isApplyBug } from "./failed-entry.ts";
 
 /** Receives the effects of applied batches, and changes of leadership and state. */
 export interface StateListener {
@@ -93,6 +94,8 @@ interface ApplyLoopOptions {
   readonly scheduler: Scheduler;
   /** Longest delay before a save, in ms. @defaultValue 100 */
   readonly saveWaitMs?: number | undefined;
+  /** The data directory, for the error of an entry that does not apply. @defaultValue none */
+  readonly dataDir?: string | undefined;
   /** Called when the state of a snapshot is unreadable or inconsistent: the node has to stop. */
   readonly onFatal: (error: unknown) => void;
 }
@@ -119,7 +122,10 @@ export class ApplyLoop implements LogSink {
   readonly #proposals: Proposals;
   readonly #listener: StateListener;
   readonly #tasks: TaskGroup;
+  readonly #dataDir: string | undefined;
   #machine: Machine;
+  /** True once `apply` has thrown. It changes histories in place, so the overlay may then have a part of that batch. */
+  #hasFailed = false;
   /** Changes when a snapshot replaces the state. Saves and acknowledgements carry it, so that the log can ignore stale ones. */
   #generation: number;
   #appliedIndex: number;
@@ -145,6 +151,7 @@ export class ApplyLoop implements LogSink {
     this.#tasks = new TaskGroup(options.onFatal);
     this.overlay = options.overlay;
     this.#log = options.log;
+    this.#dataDir = options.dataDir;
     this.#proposals = options.proposals;
     this.#listener = options.listener;
     const { appliedIndex, notifiedIndex, generation } = options.log.position;
@@ -333,7 +340,7 @@ export class ApplyLoop implements LogSink {
       () => `committed index ${index}, expected ${this.#appliedIndex + 1}`,
     );
     // Entries that the log writes itself, such as the first of a term, have no commands but still advance the applied index.
-    const applied = bytes.length === 0 ? NOTHING : this.#machine.apply({ index, bytes });
+    const applied = bytes.length === 0 ? NOTHING : this.#apply({ index, bytes });
     const { changes, results, effects } = applied;
     this.overlay.apply(changes, index);
     this.#appliedIndex = index;
@@ -342,6 +349,18 @@ export class ApplyLoop implements LogSink {
     else if (effects.length > 0) this.#listener.applied(effects);
     if (tickets !== null) this.#proposals.committed(tickets, results);
     this.#maybeDispatch();
+  }
+
+  #apply(entry: { index: number; bytes: Uint8Array }): typeof NOTHING {
+    try {
+      return this.#machine.apply(entry);
+    } catch (error) {
+      this.#hasFailed = true;
+      const failed = commandNames(entry)[this.#machine.failedPosition];
+      const source = { dataDir: this.#dataDir, database: this.#log.database };
+      if (failed !== undefined && isApplyBug(error)) explainFailure(error, failed, source);
+      throw error;
+    }
   }
 
   #maybeOpened(): void {
@@ -367,7 +386,7 @@ export class ApplyLoop implements LogSink {
   }
 
   #maybeSave(): void {
-    if (!this.#pace.isDue) return;
+    if (!this.#pace.isDue || this.#hasFailed) return;
     invariant(this.#waiting === null, "a save is due while a snapshot is being loaded");
     const { appliedIndex } = this;
     this.#pace.submitted();
