@@ -1,10 +1,12 @@
 /** `raftwork backup`, `restore` and `check`. */
 import { stat } from "node:fs/promises";
+import type { OfflineBackup } from "../runtime/backup.ts";
 import { STOP_SIGNALS } from "../runtime/host/closing-signals.ts";
 import type { RuntimeOptions } from "../runtime/options.ts";
 import type { BackupInfo } from "../storage/backup-file.ts";
 import { byteText } from "../util/byte-text.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
+import { commandText } from "../workflow/apply/failed-entry.ts";
 import { ApiClient, type ServerFlags } from "./api-client.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import { confirm } from "./confirm.ts";
@@ -12,19 +14,78 @@ import type { ConfigFlags } from "./main.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, writeLines } from "./screen.ts";
 
-/** Downloads a backup into a new file. */
-export async function backup(file: string, flags: ServerFlags & OutputFlags): Promise<void> {
-  const { checkedPath, saveBackup } = await import("../runtime/backup.ts");
-  const client = await ApiClient.open(flags);
+/** Flags of `backup`. */
+export type BackupFlags = ServerFlags & OutputFlags & { readonly offline?: boolean | undefined };
+
+/** Maximum number of omitted commands that are printed without `--json`. */
+const LEFT_OUT_LINES_MAX = 20;
+
+/** Writes a backup into a new file. */
+export async function backup(file: string, config: ConfigFlags, flags: BackupFlags): Promise<void> {
+  const { backupOffline, checkedPath, saveBackup } = await import("../runtime/backup.ts");
+  const source = await sourceOf(config, flags);
   // An abort removes the partial file.
   const stop = new AbortController();
   for (const signal of STOP_SIGNALS) {
     process.once(signal, () => stop.abort(new CommandError("Interrupted.", EXIT.failed)));
   }
-  const info = await saveBackup(checkedPath(file), client.bytes("/backup", stop.signal));
+  const info: BackupInfo & Partial<OfflineBackup> =
+    source instanceof ApiClient
+      ? await saveBackup(checkedPath(file), source.bytes("/backup", stop.signal))
+      : await backupOffline(checkedPath(file), source, stop.signal);
   const { size: bytes } = await stat(file);
   const key = info.encryptionKey === null ? "" : `, encrypted with key ${info.encryptionKey}`;
-  write(flags, { file, bytes, ...info }, [`${file}: ${byteText(bytes)}${key}`, ...summary(info)]);
+  write(flags, { file, bytes, ...info }, [
+    `${file}: ${byteText(bytes)}${key}`,
+    ...summary(info),
+    ...logLines(info),
+  ]);
+}
+
+/** Returns the server of a backup, or with `--offline` the options that name its data. */
+async function sourceOf(
+  config: ConfigFlags,
+  flags: BackupFlags,
+): Promise<ApiClient | RuntimeOptions> {
+  if (flags.offline !== true) {
+    const hasOptions = Object.keys(config.flags).some((path) => path !== "dataDir");
+    if (!hasOptions && config.file === undefined) return ApiClient.open(flags);
+    const message = "--log, --log-schema, --encryption-key-file and --config need --offline.";
+    throw new CommandError(message, EXIT.usage);
+  }
+  const { dataDir, encryption, log } = await optionsOf(config);
+  if (log === undefined || flags.dataDir === undefined) return { dataDir, encryption, log };
+  const message = `--data-dir does not apply to a database. To read a directory, unset the option log (RAFTWORK_LOG).`;
+  throw new CommandError(message, EXIT.usage);
+}
+
+/** Describes how much of the log an offline backup has. */
+function logLines({
+  index,
+  nodeId,
+  lastEntry,
+  leftOut,
+  commitIndex,
+}: Partial<OfflineBackup>): string[] {
+  if (lastEntry === undefined) return [];
+  const lines = [
+    `It has the log through entry ${index}.${leftOut ? "" : " Nothing was left out."}`,
+  ];
+  if (leftOut) {
+    const { failed, reason, commandCount, commands } = leftOut;
+    const more = commandCount - LEFT_OUT_LINES_MAX;
+    lines.push(
+      `Cannot apply ${commandText(failed)}: ${reason}`,
+      `Commands left out: ${commandCount}`,
+      ...commands.slice(0, LEFT_OUT_LINES_MAX).map((name) => `  ${commandText(name)}`),
+      ...(more > 0 ? [`  and ${more} more; see --json`] : []),
+    );
+  }
+  if (commitIndex === undefined) return lines;
+  return lines.concat(
+    `The log of member ${nodeId} ends in term ${lastEntry.term} at entry ${lastEntry.index}, and is known to be committed through entry ${commitIndex}.`,
+    "Other members may have more acknowledged writes. Back up a majority of the voters, and restore the one with the highest term, then entry.",
+  );
 }
 
 /** Restores a backup, after asking unless `yes` is set. */

@@ -571,16 +571,18 @@ function addContext(context: Command): void {
     });
 }
 
-/** Adds `backup`. */
-export function addBackupCommand(raftwork: Command): void {
-  withServerFlags(
+/** Declares `backup` with the flags for a server. The caller adds those of the configuration, and the action. */
+export function addBackupCommand(raftwork: Command): Command {
+  const offline = new Option(
+    "--offline",
+    "read a stopped node's directory or the database, up to the last log entry that applies",
+  );
+  return withServerFlags(
     raftwork.command("backup <file>").description("write the cluster's state to a new file"),
+    "use the server of the node with this data directory; with --offline, read the directory",
   )
     .addOption(consistencyOption())
-    .action(async (file: string, flags: ServerFlags & OutputFlags) => {
-      const { backup } = await import("./backup.ts");
-      await backup(file, flags);
-    });
+    .addOption(offline.conflicts(["url", "context", "tokenFile", "consistency"]));
 }
 
 /** Adds `audit verify`, which reads logs and calls no server. */

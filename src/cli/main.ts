@@ -5,6 +5,7 @@ import { flagOf, OPTION_KINDS, withoutDatabaseUrls } from "../config/option-kind
 import { RaftworkError } from "../errors/index.ts";
 import { ownVersion } from "../util/own-version.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
+import type { BackupFlags } from "./backup.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import {
   addAuditCommands,
@@ -48,6 +49,12 @@ function configFlags(command: Command): ConfigFlags {
 
 /** Adds the commands that work on a stopped data directory. */
 function addDirectoryCommands(raftwork: Command): void {
+  withConfig(addBackupCommand(raftwork), ["encryption.keyFile", "log.url", "log.schema"]).action(
+    async (file: string, flags: BackupFlags, command: Command) => {
+      const { backup } = await import("./backup.ts");
+      await backup(file, configFlags(command), flags);
+    },
+  );
   withConfig(
     raftwork
       .command("restore <file>")
@@ -118,7 +125,6 @@ function program(): Command {
     });
   addAuditCommands(raftwork);
   addPostgresCommands(raftwork);
-  addBackupCommand(raftwork);
   addDirectoryCommands(raftwork);
   addRunCommands(raftwork);
   addScheduleCommands(raftwork);

@@ -36,7 +36,7 @@ import type { Limits } from "../replica/options.ts";
 import { ProposalQueue } from "../replica/proposal-queue.ts";
 import { invariant } from "../util/assert.ts";
 import { Distribution } from "../util/distribution.ts";
-import { DURABLY } from "./database.ts";
+import { type Database, DURABLY } from "./database.ts";
 import { type Dependencies, Job, notify } from "./job.ts";
 import type { LocalState, Position } from "./local-state.ts";
 import { readSnapshot } from "./snapshots.ts";
@@ -359,7 +359,7 @@ export class PostgresLog implements ReplicatedLog {
     const { index, hash } = this.#last;
     this.#isBehind = false;
     try {
-      const [first, ...rows] = await this.#readPrimary(READ, [index, READ_BYTES]);
+      const [first, ...rows] = await readPrimary(this.#parts.database, READ, [index, READ_BYTES]);
       this.#newestIndex = Number(first.newest);
       if (first.idx === null) throw this.#lost(`its log ends at entry ${this.#newestIndex}`);
       if (Number(first.idx) > index) return await this.#install();
@@ -393,15 +393,6 @@ export class PostgresLog implements ReplicatedLog {
       { part, percent: Math.floor((100 * done) / total) },
       "loading the state from the database",
     );
-  }
-
-  /** A standby may be behind, which must not look like lost commits. */
-  async #readPrimary(text: string, values?: unknown[]): Promise<[ReadRow, ...ReadRow[]]> {
-    const { database } = this.#parts;
-    const [first, ...rows] = await database.query<ReadRow>(text, values);
-    if (first?.standby === false) return [first, ...rows];
-    const reason = "it is a standby. Connect to the primary server";
-    throw new DatabaseUnavailableError({ database: database.name, reason });
   }
 
   async #install(): Promise<void> {
@@ -510,7 +501,7 @@ export class PostgresLog implements ReplicatedLog {
     const waiters = new Set(this.#readWaiters);
     if (waiters.size === 0) return;
     const known = this.#last.index;
-    const [{ newest }] = await this.#readPrimary(END);
+    const [{ newest }] = await readPrimary(this.#parts.database, END);
     if (Number(newest) < known) throw this.#lost(`its log ends at entry ${newest}`);
     if (Number(newest) > this.#last.index && this.#term === 0) this.poll();
     this.#readWaiters = this.#readWaiters.filter((waiter) => !waiters.has(waiter));
@@ -521,6 +512,40 @@ export class PostgresLog implements ReplicatedLog {
     const reason = `this node has entry ${this.#last.index}, but ${found}`;
     return new DatabaseLostCommitsError({ database: this.#parts.database.name, reason });
   }
+}
+
+/** Yields the entries after an index, at least to where the table ends at the first read. @throws {DatabaseLostCommitsError} for a gap. */
+export async function* readEntries(database: Database, after: number): AsyncGenerator<Entry> {
+  for (let [index, end] = [after, Infinity]; index < end; ) {
+    const [first, ...rows] = await readPrimary(database, READ, [index, READ_BYTES]);
+    if (Number(first.idx) !== index) {
+      const reason = `entry ${index} was trimmed while it was read. Stop the nodes, or try again`;
+      throw new DatabaseUnavailableError({ database: database.name, reason });
+    }
+    end = Math.min(end, Number(first.newest));
+    let entry: Entry = { ...first, index, term: Number(first.term) };
+    for (const row of rows) {
+      entry = entryAfter(entry, Number(row.term), row.bytes);
+      if (!row.hash.equals(entry.hash)) {
+        const reason = `entry ${entry.index} is missing or changed`;
+        throw new DatabaseLostCommitsError({ database: database.name, reason });
+      }
+      yield entry;
+    }
+    index = entry.index;
+  }
+}
+
+/** A standby may be behind, which must not look like lost commits. */
+async function readPrimary(
+  database: Database,
+  text: string,
+  values?: unknown[],
+): Promise<[ReadRow, ...ReadRow[]]> {
+  const [first, ...rows] = await database.query<ReadRow>(text, values);
+  if (first?.standby === false) return [first, ...rows];
+  const reason = "it is a standby. Connect to the primary server";
+  throw new DatabaseUnavailableError({ database: database.name, reason });
 }
 
 function entryAfter(previous: Position, term: number, bytes: Uint8Array): Entry {

@@ -1,12 +1,14 @@
-/** Opens a node whose log is in PostgreSQL, and restores a backup into a database. */
+/** Opens a node whose log is in PostgreSQL, reads that log for an offline backup, and restores a backup into a database. */
 import { lstat, mkdtemp, readdir } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { InvalidArgumentError } from "../errors/index.ts";
+import { NO_BYTES } from "../raft/types.ts";
 import { openTransport } from "../runtime/host/open-transport.ts";
 import type { StateAt } from "../runtime/log-option.ts";
 import { NodeCore } from "../runtime/node-core.ts";
 import type { OwnParts } from "../runtime/node-parts.ts";
+import type { OfflineLog } from "../runtime/offline-state.ts";
 import { NodeGuard } from "../runtime/watch/crash-loop-guard.ts";
 import { DataDir } from "../storage/base/data-dir.ts";
 import { LevelBackend } from "../storage/level-backend.ts";
@@ -14,8 +16,10 @@ import { expectUnlocked } from "../storage/table/level-store.ts";
 import { rm } from "../util/files.ts";
 import { openDatabase } from "./database.ts";
 import { PostgresHost, type PostgresHostOptions } from "./host.ts";
-import { expectUnused, restoreSnapshot } from "./snapshots.ts";
-import { openTables } from "./tables.ts";
+import { LocalState } from "./local-state.ts";
+import { readEntries } from "./log.ts";
+import { expectUnused, readSnapshot, restoreSnapshot } from "./snapshots.ts";
+import { ORIGIN, openTables, readClusterId } from "./tables.ts";
 
 /** The validated options of `postgresLog`. */
 export interface PostgresSettings
@@ -82,6 +86,37 @@ export async function restoreInto(
     await restoreSnapshot(database, state);
   } finally {
     database.close();
+  }
+}
+
+/** Copies the newest snapshot into a temporary directory, and passes it to `use` with the entries after it. */
+export async function readLog<T>(
+  settings: PostgresSettings,
+  use: (log: OfflineLog) => Promise<T>,
+  signal: AbortSignal,
+): Promise<T> {
+  const database = await openDatabase(settings);
+  const undo: (() => Promise<void> | void)[] = [() => database.close()];
+  try {
+    const clusterId = await readClusterId(database);
+    const dataDir = await temporaryDirectory();
+    undo.push(() => rm(dataDir, { recursive: true, force: true }));
+    const backend = await LevelBackend.open({ dataDir });
+    undo.push(() => backend.close());
+    const local = new LocalState(backend, clusterId);
+    const snapshot = await readSnapshot(database, 0, () => signal.throwIfAborted());
+    if (snapshot !== null) await local.install(snapshot.pages, snapshot.position, () => {});
+    const position = local.position ?? { index: ORIGIN, term: ORIGIN, hash: NO_BYTES };
+    return await use({
+      ...position,
+      clusterId,
+      state: local.reader,
+      entries: readEntries(database, position.index),
+      // No node opens the copy, so its position need not advance.
+      save: (changes) => local.save(changes, position, local.generation),
+    });
+  } finally {
+    for (const step of undo.toReversed()) await step();
   }
 }
 

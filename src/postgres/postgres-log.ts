@@ -71,6 +71,7 @@ export function postgresLog(options: PostgresLogOptions): ExternalLog {
     type: "postgres",
     open: async (node) => (await load()).openNode(node, settings),
     restore: async (state, confirm) => (await load()).restoreInto(settings, state, confirm),
+    read: async (use, signal) => (await load()).readLog(settings, use, signal),
   });
 }
 

@@ -87,13 +87,11 @@ export async function openTables(database: Database, schema: string): Promise<st
   const mismatch = (reason: string): never => {
     throw new DatabaseMismatchError({ database: database.name, reason });
   };
-  const read = (): Promise<{ version?: unknown; id: string }[] | null> =>
-    unless([NO_TABLE], database.query("select * from raftwork.cluster"));
-  let rows = await read();
+  let rows = await readCluster(database);
   if (rows === null) {
     await createTables(database, schema);
     rows =
-      (await read()) ??
+      (await readCluster(database)) ??
       mismatch(`it has another table named ${TABLES.join(" or ")}; choose another schema`);
   }
   if (rows.length === 0) {
@@ -101,18 +99,35 @@ export async function openTables(database: Database, schema: string): Promise<st
       [NO_TABLE, NO_COLUMN],
       database.query(INITIALIZE, [randomUUID(), randomBytes(HASH_BYTES)]),
     );
-    rows = await read();
+    rows = await readCluster(database);
   }
-  const { version = "none", id = "" } = rows?.[0] ?? {};
-  if (Number(version) !== VERSION) {
-    const advice = "install the version of Raftwork that created them, or choose another schema";
-    mismatch(`expected tables of version ${VERSION}, found ${String(version)}; ${advice}`);
-  }
+  const id = clusterIdOf(database, rows?.[0]);
   const values = [quoted(schema), TABLES];
   const denied = await database.query<{ missing: string }>(MISSING_PRIVILEGES, values);
   if (denied.length === 0) return id;
   const reason = `grant the user ${denied.map(({ missing }) => missing).join(", ")}`;
   throw new DatabaseAccessDeniedError({ database: database.name, reason });
+}
+
+/** Returns the id of the cluster, without creating anything. @throws {DatabaseMismatchError} if there is none. */
+export async function readClusterId(database: Database): Promise<string> {
+  const [row] = (await readCluster(database)) ?? [];
+  if (row !== undefined) return clusterIdOf(database, row);
+  const reason = "it has no cluster; check the names of the database and the schema";
+  throw new DatabaseMismatchError({ database: database.name, reason });
+}
+
+type ClusterRow = { version?: unknown; id?: string };
+
+function readCluster(database: Database): Promise<ClusterRow[] | null> {
+  return unless([NO_TABLE], database.query("select * from raftwork.cluster"));
+}
+
+function clusterIdOf(database: Database, { version = "none", id = "" }: ClusterRow = {}): string {
+  if (Number(version) === VERSION) return id;
+  const advice = "install the version of Raftwork that created them, or choose another schema";
+  const reason = `expected tables of version ${VERSION}, found ${String(version)}; ${advice}`;
+  throw new DatabaseMismatchError({ database: database.name, reason });
 }
 
 async function createTables(database: Database, schema: string): Promise<void> {

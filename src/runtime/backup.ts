@@ -1,5 +1,5 @@
 /**
- * Backs up a running node, restores a backup as the first node of a new cluster, and checks a stopped directory.
+ * Backs up a running or stopped node, restores a backup as the first node of a new cluster, and checks a stopped directory.
  *
  * Import this module only dynamically, and the modules of backups only through it: then the bundle keeps them in one file, which other
  * programs do not load.
@@ -9,6 +9,7 @@ import { createReadStream } from "node:fs";
 import { describeValue, optionsObject } from "../api/options.ts";
 import type { ReadBounds } from "../api/service.ts";
 import { FIRST_REPLICA_ID, ONLY_GROUP } from "../cluster/form.ts";
+import { namesOf } from "../errors/base.ts";
 import {
   BackupFailedError,
   EncryptionKeyError,
@@ -16,10 +17,13 @@ import {
   RaftworkError,
   RuntimeClosedError,
   StorageFailedError,
+  UnknownCommandError,
 } from "../errors/index.ts";
+import { readMembers } from "../machine/members.ts";
 import { SCHEDULE_WORKFLOW } from "../model/base/names.ts";
 import { COMMAND_LEVEL } from "../model/commands/command-levels.ts";
 import { heldRows } from "../model/commands/hold.ts";
+import { levelOfAll } from "../model/commands/members.ts";
 import { allQueueStarts } from "../model/commands/queue-commands.ts";
 import { decodeMachineRecord, decodeRunRecord, encodeMachineRecord } from "../model/run-record.ts";
 import {
@@ -31,6 +35,7 @@ import {
 } from "../model/state/state-keys.ts";
 import type { StateReader, StateRow } from "../model/state/state-reader.ts";
 import { readRow, readValue } from "../model/state/state-rows.ts";
+import { NO_BYTES } from "../raft/types.ts";
 import { CLOCK_AHEAD_MAX_MS } from "../replica/log-clock.ts";
 import {
   type BackupHeader,
@@ -40,14 +45,22 @@ import {
   levelOfState,
   saveBackup,
 } from "../storage/backup-file.ts";
-import { type CheckReport, checkStorage } from "../storage/check.ts";
+import { type CheckReport, checkStorage, readStopped, type StoppedNode } from "../storage/check.ts";
 import type { Keys } from "../storage/encryption/cipher.ts";
 import type { DataCipher } from "../storage/encryption/data-cipher.ts";
+import { type GroupStore, isAlone } from "../storage/group/store.ts";
 import { type KeyRecord, RESTORED_FORMAT_VERSION } from "../storage/journal/records.ts";
 import { LevelBackend } from "../storage/level-backend.ts";
 import { expectRestorable, restoreDirectory } from "../storage/restore.ts";
+import { invariant } from "../util/assert.ts";
 import type { NodeCore } from "./node-core.ts";
 import { openKeys } from "./node-parts.ts";
+import {
+  applyLog,
+  type OfflineEntry,
+  type OfflineLog,
+  type OfflineState,
+} from "./offline-state.ts";
 import { checkEncryption } from "./options/encryption-options.ts";
 import { hasData } from "./options/option-expansion.ts";
 import { type CheckedOptions, checkOptions, type RuntimeOptions } from "./options.ts";
@@ -57,6 +70,14 @@ export { saveBackup };
 /** The node that a restore creates, or with `log` the database that it fills. Open it with the same options. */
 export type RestoreOptions = Pick<RuntimeOptions, "dataDir" | "nodeId" | "encryption" | "log">;
 
+/** The result of an offline backup. */
+export interface OfflineBackup extends BackupInfo, Pick<OfflineState, "lastEntry" | "leftOut"> {
+  /** Only for a member of a cluster: the last entry that it knows to be committed. */
+  readonly commitIndex?: number;
+}
+
+/** Size above which a page of rows is split, in bytes. */
+const PAGE_BYTES = 1024 * 1024;
 /** Minimum increase of the term in a restore, for the elections of the old cluster since the backup. */
 const TERM_MARGIN = 10_000;
 /** A restored term is also at least the seconds since this time, so that it is above the terms of earlier restores. */
@@ -73,22 +94,103 @@ export async function* streamBackup(
   await callContext.read(bounds, () => callContext.parts.log.flushed());
   const { snapshot, keys } = core.openSnapshot();
   try {
-    const { index, term, state } = snapshot;
     const { clusterId, nodeId, members } = core.clusterAdmin.info();
-    // A standalone node uses its own level, whatever its state says of members.
-    const commandLevel = members.length > 1 ? levelOfState(state) : COMMAND_LEVEL;
-    const changedAt = readValue(state, MACHINE_KEY, decodeMachineRecord)?.machineTime ?? 0;
-    const time = bounds.isLocal === true ? changedAt : Math.max(changedAt, Math.floor(now));
-    const workflows = await workflowsIn(state);
-    const encryptionKey = keys?.current ?? null;
-    const info = { clusterId, nodeId, time, index, term, workflows, encryptionKey };
-    const { cipher, keyCheck } = await encryptionOf(keys);
-    const pages = state.scan({ gte: "", lt: "\u{10ffff}" });
-    yield* encodeBackup({ info, commandLevel, keyCheck }, pages, cipher);
+    const time = bounds.isLocal === true ? 0 : Math.floor(now);
+    yield* encodeState(snapshot, { clusterId, nodeId, members, time, keys });
   } catch (cause) {
     throw core.lifecycle === "open" ? cause : new RuntimeClosedError({ cause });
   } finally {
     await snapshot.close();
+  }
+}
+
+/** Backs up a stopped node's directory, or with `log` a database, through the last entry that applies. Neither is written to. */
+export async function backupOffline(
+  file: string,
+  options: Omit<RestoreOptions, "nodeId">,
+  signal: AbortSignal,
+): Promise<OfflineBackup> {
+  const checked = checkOptions(options, process.env);
+  const { externalLog, dataDir } = checked;
+  const save = async (log: OfflineLog, nodeId = "", keys?: Keys): Promise<OfflineBackup> => {
+    const { lastEntry, leftOut, ...applied } = await applyLog(log, signal);
+    const { members } = readMembers(applied.state);
+    if (members.length > 0 && levelOfAll(members) > COMMAND_LEVEL) {
+      // This version may have ignored fields that it does not know.
+      throw new UnknownCommandError({ group: ONLY_GROUP, index: applied.index });
+    }
+    const bytes = encodeState(applied, {
+      clusterId: log.clusterId,
+      nodeId,
+      members,
+      time: 0,
+      keys,
+    });
+    return { ...(await saveBackup(file, bytes, signal)), lastEntry, leftOut };
+  };
+  if (externalLog !== null) return externalLog.read(save, signal);
+  return withStopped(checked, async ({ record, cipher, groups: [group] }) => {
+    if (record.encryption && cipher === undefined) {
+      const names = namesOf(record.encryption.keys.map(({ name }) => name));
+      const problem = `it is encrypted with ${names}; pass --encryption-key-file`;
+      throw new EncryptionKeyError({ dataDir, problem });
+    }
+    // A node that joins has no state before its first snapshot.
+    if (group === undefined || group.appliedIndex === 0) return refuseEmpty(dataDir);
+    const { clusterId, nodeId } = record.identity;
+    const { appliedIndex: index, diskState: state, hardState } = group;
+    const term = Number(group.term(index));
+    const peers = { hasAny: !isAlone(group.confState) };
+    const entries = unsavedEntries(group, peers);
+    const keys = cipher?.keys ?? (await openKeys(checked)).keys;
+    const saved = await save({ clusterId, index, term, state, entries }, nodeId, keys);
+    return peers.hasAny ? { ...saved, commitIndex: hardState.commit } : saved;
+  });
+}
+
+/**
+ * Yields the entries after the saved state, to the end of the journal: the commit index on disk lags, so entries after it may have been
+ * acknowledged. Notes in `peers` if one changes the members.
+ */
+function* unsavedEntries(group: GroupStore, peers: { hasAny: boolean }): Generator<OfflineEntry> {
+  for (let index = group.appliedIndex + 1; index <= group.lastIndex(); index += 1) {
+    const [entry] = group.entries({ low: index, high: index + 1, maxBytes: Infinity });
+    invariant(typeof entry === "object", () => `the journal has no entry ${index}`);
+    peers.hasAny ||= entry.type !== "normal";
+    yield { index, term: entry.term, bytes: entry.type === "normal" ? entry.data : NO_BYTES };
+  }
+}
+
+/** Yields the bytes of a backup. Its time is that of the state's last change, or `source.time` if that is later. */
+async function* encodeState(
+  { index, term, state }: Pick<OfflineState, "index" | "term" | "state">,
+  source: Pick<BackupInfo, "clusterId" | "nodeId" | "time"> & {
+    readonly members: readonly unknown[];
+    readonly keys: Keys | undefined;
+  },
+): AsyncGenerator<Uint8Array, void, undefined> {
+  const { clusterId, nodeId, members, keys } = source;
+  // A standalone node uses its own level, whatever its state says of members.
+  const commandLevel = members.length > 1 ? levelOfState(state) : COMMAND_LEVEL;
+  const changedAt = readValue(state, MACHINE_KEY, decodeMachineRecord)?.machineTime ?? 0;
+  const time = Math.max(changedAt, source.time);
+  const workflows = await workflowsIn(state);
+  const encryptionKey = keys?.current ?? null;
+  const info = { clusterId, nodeId, time, index, term, workflows, encryptionKey };
+  const { cipher, keyCheck } = await encryptionOf(keys);
+  yield* encodeBackup({ info, commandLevel, keyCheck }, pagesOf(state), cipher);
+}
+
+/** Yields all rows. An overlay may return all its changes as one page, which could exceed the size of a block. */
+async function* pagesOf(state: StateReader): AsyncGenerator<readonly StateRow[]> {
+  for await (const page of state.scan({ gte: "", lt: "\u{10ffff}" })) {
+    let [from, bytes] = [0, 0];
+    for (const [at, { key, value }] of page.entries()) {
+      bytes += key.length + value.length;
+      if (bytes < PAGE_BYTES && at < page.length - 1) continue;
+      yield page.slice(from, at + 1);
+      [from, bytes] = [at + 1, 0];
+    }
   }
 }
 
@@ -151,22 +253,30 @@ export async function restore(
 
 /** Checks a stopped directory. @throws {StorageCorruptedError} for the first damage. */
 export async function check(options: RestoreOptions): Promise<CheckReport> {
-  const checked = checkOptions(options, process.env);
+  return withStopped(checkOptions(options, process.env), checkStorage);
+}
+
+function refuseEmpty(dataDir: string): never {
+  const found = `${JSON.stringify(dataDir)}, which has no data`;
+  throw new InvalidArgumentError({ field: "dataDir", expected: "a node's directory", found });
+}
+
+/** Locks and opens a stopped directory for the time of `read`. @throws {DataDirLockedError} if it is in use. */
+async function withStopped<T>(
+  checked: CheckedOptions,
+  read: (node: StoppedNode) => Promise<T>,
+): Promise<T> {
   const { dataDir } = checked;
-  const refuse = (): never => {
-    const found = `${JSON.stringify(dataDir)}, which has no data`;
-    throw new InvalidArgumentError({ field: "dataDir", expected: "a node's directory", found });
-  };
-  if (!hasData(dataDir)) refuse();
+  if (!hasData(dataDir)) refuseEmpty(dataDir);
   const backend = await LevelBackend.open({ dataDir, lockTimeoutMs: 0 });
   try {
-    const report = await checkStorage(backend, async ({ keys: needed, hasPlaintext }) => {
+    const node = await readStopped(backend, async ({ keys: needed, hasPlaintext }) => {
       const { keys } = await openKeys(checked);
       const cipher = keys && (await cipherFor(keys, needed, backend.location));
       if (cipher !== undefined) cipher.acceptsPlaintext = hasPlaintext;
       return cipher;
     });
-    return report ?? refuse();
+    return await read(node ?? refuseEmpty(dataDir));
   } finally {
     await backend.close();
   }

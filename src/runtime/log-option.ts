@@ -5,6 +5,7 @@ import type { StateRow } from "../model/state/state-reader.ts";
 import { secureIds } from "../util/ids.ts";
 import type { NodeCore } from "./node-core.ts";
 import type { OwnParts } from "./node-parts.ts";
+import type { OfflineLog } from "./offline-state.ts";
 import type { AnyLogger } from "./options/user-logger.ts";
 import type { RuntimeOptions } from "./options.ts";
 
@@ -22,6 +23,8 @@ export interface ExternalLog {
   open(node: OwnParts): Promise<NodeCore>;
   /** @internal Makes a state that of a new cluster. `confirm` gets a description of the target before anything is written. */
   restore(state: StateAt, confirm: (target: string) => Promise<void>): Promise<void>;
+  /** @internal Opens the log without a node, for the time of `use`. Nothing is written to it. */
+  read<T>(use: (log: OfflineLog) => Promise<T>, signal: AbortSignal): Promise<T>;
 }
 
 /** The fields of `cluster` that are about the connections between nodes, and not about membership. */

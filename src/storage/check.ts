@@ -1,5 +1,5 @@
 /**
- * Checks a stopped data directory: its files, as a node does when it opens, and then every row and log entry.
+ * Reads and checks a stopped data directory: its files, as a node does when it opens, and then every row and log entry.
  *
  * Invariant: no row or entry is written. LevelDB may reorganize its files, after they have passed their check.
  */
@@ -7,10 +7,11 @@ import { DataDirMismatchError, StorageCorruptedError } from "../errors/index.ts"
 import { ENCRYPTED_MASK, seal, unseal } from "./base/checksum.ts";
 import type { DataCipher } from "./encryption/data-cipher.ts";
 import { loadGroup } from "./group/loader.ts";
+import type { GroupStore } from "./group/store.ts";
 import { formOf } from "./journal/journal-record.ts";
 import type { LoadedJournal } from "./journal/loader.ts";
 import { type EncryptionRecord, isKnownFormat, STORAGE_FORMAT_VERSION } from "./journal/records.ts";
-import { readNode } from "./node-loader.ts";
+import { type FoundNode, readNode } from "./node-loader.ts";
 import { CheckedStore, type RowCipher } from "./table/checked-store.ts";
 import type { StorageBackend } from "./table/key-value-store.ts";
 
@@ -34,15 +35,24 @@ const WITHOUT_KEYS: RowCipher = {
 };
 const NO_TRIMMING = { trailingEntries: Infinity, trailingBytes: Infinity, catchUpBytes: Infinity };
 
+/** A stopped node, opened for reading. */
+export interface StoppedNode extends FoundNode {
+  readonly backend: StorageBackend;
+  readonly store: CheckedStore;
+  readonly cipher: DataCipher | undefined;
+  /** Empty for an encrypted node without its keys. */
+  readonly groups: readonly GroupStore[];
+}
+
 /**
  * Returns null if the storage is empty. `cipherOf` returns undefined if there are no keys.
  *
- * @throws {StorageCorruptedError} for the first damage.
+ * @throws {StorageCorruptedError} for damage that a node would find when it opens.
  */
-export async function checkStorage(
+export async function readStopped(
   backend: StorageBackend,
   cipherOf: (record: EncryptionRecord) => Promise<DataCipher | undefined>,
-): Promise<CheckReport | null> {
+): Promise<StoppedNode | null> {
   const { keyValue, location } = backend;
   const found = await readNode(backend, new CheckedStore(keyValue, location));
   if (found === null) return null;
@@ -54,12 +64,10 @@ export async function checkStorage(
   }
   const cipher = encryption && (await cipherOf(encryption));
   const store = new CheckedStore(keyValue, location, encryption && (cipher ?? WITHOUT_KEYS));
-  let rows = 0;
-  for await (const page of store.scan({ gte: "", lt: "\u{10ffff}" })) rows += page.length;
-  if (journal !== null) checkEntries(backend, journal, cipher);
+  const groups: GroupStore[] = [];
   // The record of a group is encrypted.
   for (const group of encryption && cipher === undefined ? [] : record.groups) {
-    await loadGroup({
+    const loaded = await loadGroup({
       store,
       location,
       group,
@@ -70,7 +78,18 @@ export async function checkStorage(
       flushNumber: journal?.number ?? 0,
       readEntry: (position) => backend.journal.read(position.file, position),
     });
+    groups.push(loaded.store);
   }
+  return { ...found, backend, store, cipher, groups };
+}
+
+/** Reads every row and log entry. @throws {StorageCorruptedError} for the first damage. */
+export async function checkStorage(node: StoppedNode): Promise<CheckReport> {
+  const { backend, store, journal, cipher } = node;
+  const { identity, encryption } = node.record;
+  let rows = 0;
+  for await (const page of store.scan({ gte: "", lt: "\u{10ffff}" })) rows += page.length;
+  if (journal !== null) checkEntries(backend, journal, cipher);
   return {
     nodeId: identity.nodeId,
     clusterId: identity.clusterId,

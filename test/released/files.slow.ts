@@ -11,6 +11,7 @@ import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import type { connect } from "raftwork/client";
 import { serve } from "raftwork/server";
 import { expect, test } from "vitest";
+import { backupOffline } from "../../src/runtime/backup.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 import { keyFileOf } from "../support/encrypted-files.ts";
 import { buildRelease, inThisSuite } from "./releases.ts";
@@ -69,8 +70,14 @@ test.each(COMMITS)(
     await promisify(execFile)(process.execPath, args);
     const restoring = { dataDir: join(directory, "from-backup"), encryption };
     await WorkflowRuntime.restore(join(directory, "backup"), restoring);
+    const stopped = { dataDir: join(directory, "encrypted"), encryption };
+    await backupOffline(join(directory, "offline"), stopped, new AbortController().signal);
+    await WorkflowRuntime.restore(join(directory, "offline"), {
+      dataDir: join(directory, "from-offline"),
+      encryption,
+    });
 
-    for (const name of ["encrypted", "restored", "from-backup"]) {
+    for (const name of ["encrypted", "restored", "from-backup", "from-offline"]) {
       const dataDir = join(directory, name);
       await using runtime = await WorkflowRuntime.open({ dataDir, encryption, workflows: [order] });
       expect(runtime.cluster.info().held === undefined, name).toBe(name === "encrypted");

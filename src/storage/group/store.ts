@@ -455,7 +455,8 @@ function trailingOf(
   };
 }
 
-function isAlone({ voters, votersOutgoing, learners, learnersNext }: ConfState): boolean {
+/** Returns true if a group has no second member. */
+export function isAlone({ voters, votersOutgoing, learners, learnersNext }: ConfState): boolean {
   return voters.length + votersOutgoing.length + learners.length + learnersNext.length <= 1;
 }
 
