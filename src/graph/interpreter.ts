@@ -389,7 +389,8 @@ export class Interpreter {
       while (this.#failure === null && !this.#isBlockedByHistory()) {
         const item = this.#ready.take(this.#state.version);
         if (item !== null) {
-          void (this.#needsVerdict(item) ? this.#awaitVerdict(item) : this.#work(item));
+          if (this.#needsVerdict(item)) void this.#awaitVerdict(item);
+          else this.#work(item).catch(this.#support.block);
           continue;
         }
         const join =
@@ -469,7 +470,7 @@ export class Interpreter {
     return undefined;
   }
 
-  /** Never rejects: an error is the failure of the item, or of the run. */
+  /** An error is the failure of the item, or of the run. Rejects only if a flow ends outside of a turn, after an await that is not durable. */
   async #work(item: Item): Promise<void> {
     const { nodeName } = item.next;
     const node = this.#plan.nodeOf(nodeName);

@@ -23,7 +23,7 @@ export interface ContextHost extends Pick<RunExecutor, Facts | Tables | Actions 
 }
 
 /** A graph also emits events on this node, and makes the leader defer its steps. */
-export interface GraphHost extends ContextHost, Pick<RunExecutor, "offerAgain"> {
+export interface GraphHost extends ContextHost, Pick<RunExecutor, "offerAgain" | "block"> {
   readonly progress: Pick<RunExecutor["progress"], "countGraphEvent">;
   readonly owner: Pick<RunExecutor["owner"], "delay">;
 }

@@ -355,6 +355,9 @@ export class GraphSupport {
     };
   }
 
+  /** Blocks the run, unless it is blocked already or has ended. */
+  readonly block = (error: unknown): void => this.#executor.block(error);
+
   /** Has the leader check the deferred steps again. Bound, so that it is one listener however often it is added. */
   readonly checkDeferred = (): void => {
     if (this.#deferred.size === 0) return;
