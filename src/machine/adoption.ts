@@ -229,7 +229,8 @@ function isEndedByParent(run: RunView, changes: BatchChanges): boolean {
   if (status !== "terminated" && !isCancelled) return false;
   const type = isCancelled ? "Cancel" : "Terminate";
   const recordOf = recordsOf(run, changes);
-  for (let seq = historyLength - 1; seq > 0; seq -= 1) {
+  // The fork of a child may have lost its first events to a deletion.
+  for (let seq = historyLength - 1; seq >= Math.max(1, run.firstSeq); seq -= 1) {
     const command = decoded(recordOf(seq));
     if (command.type === type) return isReasonOfParent(command.reason);
   }

@@ -91,4 +91,6 @@ export const LEVELS = {
   longRequestNames: 7,
   /** `movesCopies` of a continuation, a fork or an adoption (machine/copied-messages.ts). */
   copiedMessages: 7,
+  /** A child may be adopted while its fork is partly deleted. Older members stop at the missing events. */
+  partlyDeletedForks: 7,
 } as const;

@@ -8,12 +8,15 @@
  * Invariant: a fork's operations are dispatched only once every child that its function has reached is adopted. So a signal reaches the
  * restarted child and not its predecessor that is still cleaning up, and the fork's end closes all its children.
  */
+
 import { hasUnadopted, isResumeCancelled, isUnadopted } from "../../machine/adoption.ts";
 import { cancelledWith } from "../../machine/children.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
+import { LEVELS } from "../../model/base/levels.ts";
 import type { AfterFailure } from "../../model/commands/call-facts.ts";
 import type { ChildAdopt, Command, RunStart } from "../../model/commands/command.ts";
 import type { ChildRecord } from "../../model/commands/run-links.ts";
+import type { Scheduler } from "../../util/scheduler.ts";
 import { childCancelId } from "../execution/context/send-ids.ts";
 import type { RunExecutor } from "../execution/executor.ts";
 import type { CopiedChild, Operation, SendOwner } from "../execution/operation.ts";
@@ -25,7 +28,11 @@ import { refOf } from "./task.ts";
 /** The part of the dispatcher that adoptions use. */
 interface AdoptionOwner extends RunEndsOwner {
   readonly sends: SendOwner;
+  readonly scheduler: Scheduler;
 }
+
+/** Interval at which an adoption checks whether a deletion has finished, in ms. */
+const DELETION_WAIT_MS = 1000;
 
 /** True if the operation waits for a child of which the state has only a placeholder. */
 export function needsAdoption(run: ActiveRun, { key, work }: Operation): boolean {
@@ -141,6 +148,13 @@ export class ChildAdoptions {
   }
 
   #propose(slot: RunSlot, command: Command): void {
+    const { term, scheduler } = this.#owner;
+    if (command.type === "ChildAdopt" && this.#mayStopOlderMember(command)) {
+      scheduler.setTimeout(() => {
+        if (this.#owner.term === term) this.#propose(slot, command);
+      }, DELETION_WAIT_MS);
+      return;
+    }
     this.#owner.proposeOwn(slot, command, {
       proposalSettled: (outcome) => {
         if (outcome.type !== "committed") return;
@@ -150,6 +164,16 @@ export class ChildAdoptions {
         else this.#resolved(slot);
       },
     });
+  }
+
+  /** True while a later run of the child's id, such as its fork, is partly deleted, and a member would read its missing events. */
+  #mayStopOlderMember({ child: { workflowId, runNumber: first } }: ChildAdopt): boolean {
+    const { knownLevel, sends } = this.#owner;
+    if (knownLevel >= LEVELS.partlyDeletedForks) return false;
+    const newest = sends.targetRun({ workflowId, runNumber: null })?.runNumber ?? 0;
+    for (let runNumber = first + 1; runNumber <= newest; runNumber += 1)
+      if ((sends.targetRun({ workflowId, runNumber })?.firstSeq ?? 0) > 0) return true;
+    return false;
   }
 
   #proposeAfterEnd(slot: RunSlot, command: ChildAdopt): void {
