@@ -81,7 +81,7 @@ export class StartQueues {
    * time adds no entry; the run is delayed again when its entry is due. So the heap does not grow with the number of calls.
    */
   readonly #moved = new Map<ActiveRun, number>();
-  /** By queue name, the machine time at which `#expireKeys` is due. */
+  /** By queue name, the machine time at which `#expireStarts` is due. */
   readonly #expiries = new Map<string, number>();
   #term: number | null = null;
   #isClosed = false;
@@ -107,7 +107,7 @@ export class StartQueues {
       );
       queue.starts = (cycle?.next ?? 1) - 1;
     }
-    this.#watchAllKeys();
+    this.#watchAllStarts();
     this.admitChanged();
   }
 
@@ -165,7 +165,7 @@ export class StartQueues {
       for (const run of homeless) this.#enqueue(run);
       this.queueChanged(queue.name);
     }
-    this.#watchAllKeys();
+    this.#watchAllStarts();
     this.admitChanged();
   }
 
@@ -176,7 +176,7 @@ export class StartQueues {
     this.#changed.clear();
     for (const name of names) {
       this.#admit(name);
-      if (!this.#expiries.has(name)) this.#expireKeys(name, false);
+      if (!this.#expiries.has(name)) this.#expireStarts(name, false);
     }
     this.#arm();
   }
@@ -325,25 +325,26 @@ export class StartQueues {
     this.#options.proposals.propose(command, term, "engine", owner);
   }
 
-  #watchAllKeys(): void {
+  #watchAllStarts(): void {
     if (this.#term === null) return;
-    for (const name of this.#options.machine().queues.names()) this.#expireKeys(name, false);
+    for (const name of this.#options.machine().queues.names()) this.#expireStarts(name, false);
     this.#arm();
   }
 
   /**
-   * Removes the start times that the state stores for rate limits per key, once they have expired, because their keys may name customers.
+   * Removes the start times that the state stores for rate limits once they have expired, first those with keys, which may name customers.
    * Only an Admit removes them, so an idle queue gets an Admit without runs. If `mayPropose` is false, this only schedules the check.
    */
-  #expireKeys(name: string, mayPropose: boolean): void {
+  #expireStarts(name: string, mayPropose: boolean): void {
     const { machine, registry, proposals, machineTimeNow } = this.#options;
     const view = machine().queues.get(name);
     const term = this.#term;
-    if (view === undefined || view.keyedStartAt === null || term === null) return;
+    const startedAt = view?.keyedStartAt ?? view?.rows.at(-1)?.machineTime;
+    if (view === undefined || startedAt === undefined || term === null) return;
     const limits = view.record.limits ?? registry.limitsOf(name);
     const windowMs = stepStartsWindow(name) ?? (limits && windowOf(limits));
     if (windowMs === undefined) return;
-    const dueAt = view.keyedStartAt + windowMs;
+    const dueAt = startedAt + windowMs;
     if (!mayPropose || dueAt > machineTimeNow()) {
       this.#expiries.set(name, dueAt);
       return;
@@ -351,7 +352,7 @@ export class StartQueues {
     const command = encodeCommand({ type: "Admit", queue: name, runs: [], windowMs });
     // Check again after the commit, because one Admit removes only a bounded number of start times.
     const proposalSettled = ({ type }: ProposalOutcome): void => {
-      if (type === "committed") this.#expireKeys(name, false);
+      if (type === "committed") this.#expireStarts(name, false);
       this.#arm();
     };
     proposals.propose(command, term, "engine", { proposalSettled });
@@ -396,7 +397,7 @@ export class StartQueues {
     for (const [name, dueAt] of Array.from(this.#expiries)) {
       if (dueAt > now) continue;
       this.#expiries.delete(name);
-      this.#expireKeys(name, true);
+      this.#expireStarts(name, true);
     }
     for (const queue of this.#queues.values()) {
       const { name, waiting, dueKeys } = queue;
