@@ -67,7 +67,7 @@ interface ProposalRequest {
 const COMMITTED: ProposalOutcome = { type: "committed", result: APPLIED };
 const LOST: ProposalOutcome = { type: "lost" };
 const NO_TICKET = 0;
-/** Minimum time between log lines about refused commands, and delay before a queue tries again, in ms. */
+/** Minimum time between log lines about refused commands, and delay before a queue or a timer tries again, in ms. */
 export const REFUSAL_PAUSE_MS = 60_000;
 
 /** Passes commands to the log, and reports each outcome to the proposal's owner. */
@@ -180,7 +180,8 @@ export class Proposals {
       this.#refusalLoggedAt = now;
       this.#logger.error({ err: error }, "refused a command that no node could read");
     }
-    settleLater(owner, { type: "refused", error });
+    // Not in a microtask, because the run must be blocked before its task gets the outcome.
+    this.#scheduler.setImmediate(() => owner.proposalSettled({ type: "refused", error }));
     return error;
   }
 

@@ -296,9 +296,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   proposalSettled(outcome: ProposalOutcome): void {
-    // A committed command reaches the run through apply. After a refusal the run is blocked, which abandons this task. Any other outcome
-    // means that the term is over, and so is this task.
-    if (outcome.type !== "committed" && outcome.type !== "refused") this.#becomeAbandoned();
+    // A committed command reaches the run through apply. Any other outcome means that the term is over or the run blocked, which ends this task.
+    if (outcome.type !== "committed") this.#becomeAbandoned();
     if (this.#attempt === null) this.#owner.attemptSettled(this);
   }
 

@@ -12,7 +12,7 @@ import type { ActiveRun, PendingOperation } from "../../machine/effects.ts";
 import { invariant } from "../../util/assert.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
-import type { ProposalOwner } from "./proposals.ts";
+import { type ProposalOwner, REFUSAL_PAUSE_MS } from "./proposals.ts";
 
 interface DueTimersOptions {
   readonly scheduler: Scheduler;
@@ -40,6 +40,8 @@ const CHECK_INTERVAL_MIN_MS = 10_000;
 export class DueTimers {
   readonly #options: DueTimersOptions;
   readonly #timers: TimerHeap;
+  /** The delays of timers whose TimerFired was refused. */
+  readonly #pauses = new Set<TimerHandle>();
   #isArmed = false;
   #alarm: TimerHandle | null = null;
   #alarmDeadline = 0;
@@ -63,6 +65,8 @@ export class DueTimers {
   disarm(): void {
     this.#isArmed = false;
     this.#timers.clear();
+    for (const pause of this.#pauses) this.#options.scheduler.clearTimeout(pause);
+    this.#pauses.clear();
     this.#clearAlarm();
   }
 
@@ -80,6 +84,7 @@ export class DueTimers {
         // Apply ignores a timer that fired before its deadline in machine time. Such a timer is still live, and only then is it added
         // again.
         if (outcome.type === "committed") this.addAgain(timer);
+        else if (outcome.type === "refused") this.#addAfterPause(timer);
         if (this.#firing === FIRING_MAX) this.#armFirst();
         this.#firing -= 1;
       },
@@ -102,6 +107,15 @@ export class DueTimers {
   /** Counts a timer that is no longer live, so that the heap knows when to compact itself. */
   removed(): void {
     if (this.#isArmed) this.#timers.removed();
+  }
+
+  #addAfterPause(timer: Timer): void {
+    if (!this.#isArmed) return;
+    const pause = this.#options.scheduler.setTimeout(() => {
+      this.#pauses.delete(pause);
+      this.addAgain(timer);
+    }, REFUSAL_PAUSE_MS);
+    this.#pauses.add(pause);
   }
 
   #armFirst(): void {
