@@ -1,6 +1,7 @@
 // Goal: the gate notices every planted bug that a simulator can see, and gives the same answer each time. Method: the seeds that catch the
 // planted bugs run on the real sources, with the options of mutants/run-mutant.ts, and so do some others. `.ci/run --full` tries new seeds.
 import { expect, test } from "vitest";
+import { operate } from "../operator/operator.ts";
 import { programOf, violationsOf } from "../programs/check.ts";
 import { FIXED_PROGRAMS } from "../programs/tally.ts";
 import { IS_FULL, IS_SLOW, range, slowTest, some } from "../support/suite.ts";
@@ -57,5 +58,11 @@ slowTest(
 for (const seed of knownSeeds("programs").filter((one) => one > FIXED_PROGRAMS)) {
   slowTest(`a generated program keeps the rules (--seed ${seed})`, async () => {
     expect(await violationsOf(programOf(seed), 1)).toEqual([]);
+  });
+}
+
+for (const seed of knownSeeds("operator")) {
+  slowTest(`a careless operator stops no node (--seed ${seed})`, async () => {
+    await expect(operate(seed)).resolves.toBeUndefined();
   });
 }

@@ -1,6 +1,7 @@
 /** Makes the data of a stopped node held, as a restore does, without a backup file in between. */
-import { WorkflowRuntime } from "raftwork";
+
 import { ONLY_GROUP } from "../../src/cluster/form.ts";
+import { WorkflowRuntime } from "../../src/index.ts";
 import { heldRows } from "../../src/model/commands/hold.ts";
 import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";

@@ -36,7 +36,7 @@ export class BuildFolder implements Disposable {
   constructor() {
     mkdirSync(CACHE, { recursive: true });
     this.#path = mkdtempSync(join(CACHE, "build-"));
-    writeFileSync(join(this.#path, "package.json"), '{ "type": "module" }\n');
+    writeFileSync(join(this.#path, "package.json"), readFileSync(join(ROOT, "package.json")));
   }
 
   /**

@@ -60,7 +60,7 @@ export const FEATURE_MUTANTS: readonly Mutant[] = [
   }),
   mutant("postgres: commit not synchronous", "a crash of the database loses acknowledged steps", {
     file: POSTGRES_LOG,
-    original: 'import { DURABLY } from "./database.ts";',
+    original: 'import { type Database, DURABLY } from "./database.ts";',
     replacement: 'const DURABLY = "true";',
     test: {
       file: "test/postgres/log",
@@ -69,8 +69,8 @@ export const FEATURE_MUTANTS: readonly Mutant[] = [
   }),
   mutant("postgres: hash not checked", "a node applies a log with a changed or missing entry", {
     file: POSTGRES_LOG,
-    original: "if (!row.hash.equals(entry.hash))",
-    replacement: "if (row.hash.length !== entry.hash.length)",
+    original: "if (!row.hash.equals(entry.hash)) throw",
+    replacement: "if (row.hash.length !== entry.hash.length) throw",
     test: {
       file: "test/postgres/log",
       name: "a new node refuses a log with a changed or missing entry",

@@ -32,7 +32,7 @@ export interface Mutant {
   /** A test that catches it, in code that no simulator covers. */
   readonly test?: NamedTest;
   /** Which simulator, or whose scenarios. @defaultValue "core" */
-  readonly simulator?: "core" | "host" | "programs";
+  readonly simulator?: "core" | "host" | "programs" | "operator";
 }
 
 /** A mutant that changes one place. */

@@ -7,6 +7,7 @@ import { HOST_MUTANTS } from "./host.ts";
 import { JOURNAL_MUTANTS } from "./journal.ts";
 import { MEMBERSHIP_MUTANTS } from "./membership.ts";
 import type { Mutant } from "./mutant.ts";
+import { OPERATOR_MUTANTS } from "./operator.ts";
 import { PROGRAM_MUTANTS } from "./programs.ts";
 import { READ_MUTANTS } from "./reads.ts";
 import { REPAIR_MUTANTS } from "./repairs.ts";
@@ -26,4 +27,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...ENTITY_MUTANTS,
   ...FEATURE_MUTANTS,
   ...REPAIR_MUTANTS,
+  ...OPERATOR_MUTANTS,
 ];

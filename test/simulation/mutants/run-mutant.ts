@@ -16,6 +16,7 @@ const SIMULATORS = {
   core: { entry: "test/simulation/core-main.ts", options: ["--events", String(KNOWN_EVENTS)] },
   host: { entry: "test/simulation/host-main.ts", options: [] },
   programs: { entry: "test/programs/main.ts", options: ["--brief"] },
+  operator: { entry: "test/operator/main.ts", options: [] },
 };
 
 /** Runs a mutant's test, scenario or known seed, as the gate does on the real sources. Rejects when the bug cannot be planted. */
