@@ -48,6 +48,7 @@ import {
 import { type CheckReport, checkStorage, readStopped, type StoppedNode } from "../storage/check.ts";
 import type { Keys } from "../storage/encryption/cipher.ts";
 import type { DataCipher } from "../storage/encryption/data-cipher.ts";
+import { Overlay } from "../storage/group/overlay.ts";
 import { type GroupStore, isAlone } from "../storage/group/store.ts";
 import { type KeyRecord, RESTORED_FORMAT_VERSION } from "../storage/journal/records.ts";
 import { LevelBackend } from "../storage/level-backend.ts";
@@ -138,7 +139,11 @@ export async function backupOffline(
     // A node that joins has no state before its first snapshot.
     if (group === undefined || group.appliedIndex === 0) return refuseEmpty(dataDir);
     const { clusterId, nodeId } = record.identity;
-    const { appliedIndex: index, diskState: state, hardState } = group;
+    const { appliedIndex: index, diskState, hardState } = group;
+    const state = new Overlay(diskState);
+    const { repairOfTornSave } = await import("./host/torn-save.ts");
+    const repair = repairOfTornSave(group, checked.logger);
+    if (repair !== null) state.apply({ ...repair, tails: [] }, index);
     const term = Number(group.term(index));
     const peers = { hasAny: !isAlone(group.confState) };
     const entries = unsavedEntries(group, peers);

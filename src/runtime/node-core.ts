@@ -114,6 +114,7 @@ export type WorkflowSideOptions = Omit<
   | "timing"
   | "trailingEntries"
   | "journalFileBytes"
+  | "mayBeTorn"
   | "tapLog"
   | "abortSignal"
   | "onTime"

@@ -51,7 +51,7 @@ async function openInline(options: DiscoveringParts): Promise<NodeCore> {
   const parts = await openNodeParts(options);
   const { discoveries: candidates } = options;
   const cluster = parts.cluster === undefined ? undefined : { ...parts.cluster, candidates };
-  return openInlineCore({ ...options, ...parts, cluster, openRunQueue });
+  return openInlineCore({ ...options, ...parts, cluster, openRunQueue, mayBeTorn: true });
 }
 
 /** Opens the storage, guard and transport for an inline Raft host. @throws as {@link openCore} does. */

@@ -1,4 +1,5 @@
 /** NodeHost is a Raft host that runs in the thread that creates it: the storage, log host and cluster component of one node. */
+
 import type { HostAdmin } from "../../api/cluster.ts";
 import type { ClusterGroup } from "../../cluster/cluster-group.ts";
 import type { ClusterNode, ClusterOptions } from "../../cluster/cluster-node.ts";
@@ -50,6 +51,8 @@ export interface NodeHostOptions {
   readonly trailingEntries?: number | undefined;
   /** Maximum size of a journal file, in bytes. @defaultValue that of the storage */
   readonly journalFileBytes?: number | undefined;
+  /** True for a real directory, which an earlier release may have damaged (torn-save.ts). @defaultValue false */
+  readonly mayBeTorn?: boolean | undefined;
   /** Keys for encryption at rest. @defaultValue none */
   readonly keys?: Keys | undefined;
   /** Called when the keys in use have changed. @defaultValue none */
@@ -150,6 +153,8 @@ export class NodeHost implements RaftHost {
       if (keys && store.identity?.nodeId === nodeId) await store.encryption?.setKeys(keys);
       if (store.identity === null) logger.info({ dataDir: backend.location }, "new data directory");
       if (options.cluster === undefined) await formAlone(store, nodeId);
+      if (options.mayBeTorn && store.identity?.nodeId === nodeId)
+        await repairTornSave(store, logger);
       const cluster = await joinCluster(options, store);
       return new NodeHost(options, { store, cluster });
     } catch (error) {
@@ -290,4 +295,17 @@ async function joinCluster(
     },
     abortSignal ?? new AbortController().signal,
   );
+}
+
+async function repairTornSave(store: NodeStore, logger: Logger): Promise<void> {
+  if (!store.groups.includes(ONLY_GROUP)) return;
+  const group = store.group(ONLY_GROUP);
+  if (group.appliedIndex === group.lastIndex()) return;
+  const { repairOfTornSave } = await import("./torn-save.ts");
+  const changes = repairOfTornSave(group, logger);
+  if (changes === null) return;
+  const { appliedIndex, generation, confState } = group;
+  await store.save([
+    { group: ONLY_GROUP, state: { appliedIndex, generation, confState, changes } },
+  ]);
 }

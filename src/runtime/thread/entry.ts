@@ -77,6 +77,7 @@ async function open(keys: Keys | undefined): Promise<OpenedHost> {
   }
   const host: NodeHost = await NodeHost.open({
     backend,
+    mayBeTorn: true,
     nodeId,
     labels: data.labels,
     logger,
