@@ -323,3 +323,9 @@ test("39: the parked steps of a payroll are retried, completed and failed, and n
     "the bank has made 4 transfers",
   ]);
 });
+
+test("41: an order of a stopped node ships from the restored one", async () => {
+  expect(await example("41-offline-backup.ts")).toMatch(
+    /Nothing was left out.\nshipped the teapot\n$/,
+  );
+});
