@@ -25,6 +25,7 @@ import { Registry } from "../../src/workflow/execution/registry.ts";
 import { PostgresServer } from "./postgres.ts";
 
 const SETTINGS = { leaseMs: 1000, snapshotAfterBytes: 1024 };
+const DEFAULT_SETTINGS = { leaseMs: 2000, snapshotAfterBytes: 32 * 1024 * 1024 };
 /** Virtual time that a statement, a result or a notification travels, in ms. */
 const LATENCY_MS = 0.1;
 /** The most that the database's clock advances between two statements, in ms. A jump of time skips heartbeats, and must end no lease. */
@@ -62,18 +63,25 @@ function holdWhileCompressing(pump: TestPump): void {
   pumps.add(pump);
 }
 
+interface PostgresNodesOptions extends MemoryNodesOptions {
+  /** If true, the lease, snapshots, trimming and the placement of steps are as in a runtime with default options. */
+  readonly hasDefaults?: boolean;
+}
+
 export class PostgresNodes extends MemoryNodes {
   readonly #schema = `scenario_${randomUUID().replaceAll("-", "")}`;
   readonly #client = connect();
   readonly #scheduler: Scheduler;
   readonly #pump: TestPump;
+  readonly #hasDefaults: boolean;
   /** The database's clock, and the virtual time at which it was set. */
   #clock = { ms: 0, setAt: -Infinity };
 
-  constructor(options: MemoryNodesOptions, pump: TestPump) {
+  constructor(options: PostgresNodesOptions, pump: TestPump) {
     super(options);
     this.#scheduler = options.scheduler;
     this.#pump = pump;
+    this.#hasDefaults = options.hasDefaults ?? false;
     holdWhileCompressing(pump);
   }
 
@@ -87,6 +95,22 @@ export class PostgresNodes extends MemoryNodes {
     return members.filter(({ isConnected }) => isConnected).map((member) => member.nodeId);
   }
 
+  /** Returns the number and size of the live rows of each table. */
+  async tableSizes(): Promise<Record<string, { rows: number; bytes: number }>> {
+    const client = await this.#client;
+    const tables = await client.query("select tablename from pg_tables where schemaname = $1", [
+      this.#schema,
+    ]);
+    const sizes = {};
+    for (const { tablename } of tables.rows) {
+      const { rows } = await client.query(
+        `select count(*)::int as rows, coalesce(sum(pg_column_size(t.*)), 0)::int as bytes from ${this.#schema}.${tablename} t`,
+      );
+      sizes[tablename] = rows[0];
+    }
+    return sizes;
+  }
+
   async disconnect(): Promise<void> {
     pumps.delete(this.#pump);
     await (await this.#client).end();
@@ -98,9 +122,12 @@ export class PostgresNodes extends MemoryNodes {
     for (const workflow of options.workflows) registry.add(workflow);
     const database = this.#database(scheduler);
     const clusterId = await openTables(database, this.#schema);
-    await database.query(TRIM);
-    const own = { ...SETTINGS, database, clusterId, scheduler, labels: options.execution.labels };
-    const execution = { ...options.execution, stepPlacement: "others" as const };
+    if (!this.#hasDefaults) await database.query(TRIM);
+    const settings = this.#hasDefaults ? DEFAULT_SETTINGS : SETTINGS;
+    const own = { ...settings, database, clusterId, scheduler, labels: options.execution.labels };
+    const execution = this.#hasDefaults
+      ? options.execution
+      : { ...options.execution, stepPlacement: "others" as const };
     const core = await NodeCore.open({ ...options, registry, execution }, (dependencies) =>
       PostgresHost.open({ ...options, ...dependencies, ...own }),
     );
@@ -156,7 +183,14 @@ export class PostgresNodes extends MemoryNodes {
     if (text.includes("now()")) {
       const setAt = this.#scheduler.now();
       const ms = this.#clock.ms + Math.min(setAt - this.#clock.setAt, CLOCK_STEP_MAX_MS);
+      const skippedMs = setAt - this.#clock.setAt - CLOCK_STEP_MAX_MS;
       this.#clock = { ms, setAt };
+      // Snapshots become due by their age, which must include the time that the clock skips.
+      if (this.#hasDefaults && skippedMs > 0 && skippedMs < Infinity)
+        await client.query(
+          `update ${this.#schema}.cluster set snapshot_at = snapshot_at - $1 * interval '1 ms'`,
+          [skippedMs],
+        );
       await client.query(`set test.now = ${ms}`);
     }
     const statement = text
