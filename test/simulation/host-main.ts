@@ -57,6 +57,8 @@ const totals = {
   runs: 0,
   effects: 0,
   elsewhere: 0,
+  byAge: 0,
+  byCount: 0,
   boots: 0,
   terms: 0,
 };
@@ -78,6 +80,8 @@ for (let seed = from; seed < from + count && performance.now() < until; seed += 
   totals.runs += summary.runs;
   totals.effects += summary.effects;
   totals.elsewhere += summary.elsewhere;
+  totals.byAge += summary.deleted.byAge;
+  totals.byCount += summary.deleted.byCount;
   totals.boots += summary.boots;
   totals.terms += summary.terms;
   if (values.seed !== undefined) console.log(JSON.stringify(summary));
@@ -87,5 +91,6 @@ console.log(
   `${totals.seeds} seeds from ${from}, ${totals.events} events in ${seconds.toFixed(1)} s: ` +
     `${(totals.seeds / seconds).toFixed(1)} seeds/s, ${(totals.events / seconds).toFixed(0)} events/s; ` +
     `${totals.boots} boots of nodes, ${totals.terms} leaders, ${totals.committed} entries committed, ` +
-    `${totals.runs} runs, ${totals.effects} effects, ${totals.elsewhere} steps not on their leader`,
+    `${totals.runs} runs, ${totals.effects} effects, ${totals.elsewhere} steps not on their leader, ` +
+    `${totals.byAge} runs deleted by age and ${totals.byCount} by count`,
 );

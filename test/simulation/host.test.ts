@@ -16,6 +16,13 @@ describe("clusters of whole nodes", () => {
     });
   }
 
+  slowTest("delete runs by age and by count while faults strike (SEED=7)", async () => {
+    const result = await runHostSeed({ seed: 7 });
+    if (!result.isGood) expect.fail(result.report);
+    expect(result.summary.deleted.byAge).toBeGreaterThan(0);
+    expect(result.summary.deleted.byCount).toBeGreaterThan(0);
+  });
+
   slowTest("a seed is deterministic", async () => {
     const run = (): Promise<unknown> => withoutStacks(() => runHostSeed({ seed: 12 }));
     const one = await run();

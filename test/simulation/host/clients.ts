@@ -9,7 +9,7 @@ import { randomFor, type SimRandom } from "../core/random.ts";
 import { type HostNode, ProcessDied } from "./host-node.ts";
 import type { CommittedRun } from "./oracle.ts";
 import { placedOptions } from "./placed.ts";
-import type { RunPlan } from "./plan.ts";
+import type { ExpiryPlan, RunPlan } from "./plan.ts";
 import { StreamReader } from "./streamed.ts";
 import type { World } from "./world.ts";
 
@@ -57,6 +57,26 @@ export class Clients {
   async work(): Promise<void> {
     await Promise.all(this.#world.plan.runs.map((run) => this.#client(run)));
     await Promise.all([...this.#lastWords.values(), ...this.#answers.values()]);
+  }
+
+  /**
+   * Starts runs that may be deleted at any time after their end, and leaves them alone. A start is not repeated, because it would create a
+   * second run if the first were already deleted.
+   */
+  async startOnly(runs: ExpiryPlan["runs"]): Promise<void> {
+    this.#world.nearEnd = () => {};
+    this.#world.asked = () => {};
+    const starts = runs.map(async ({ workflowId, workflow, seed, length, startAtMs }) => {
+      await this.#world.pause(startAtMs);
+      let isSent = false;
+      await this.#call(randomFor(seed, "start"), `start ${workflowId}`, async (runtime) => {
+        if (isSent) return;
+        isSent = true;
+        await runtime.startWorkflow<string>(workflow, { seed, length }, { workflowId, version: 1 });
+        this.#acknowledged(`start ${workflowId}`, () => this.#committed(workflowId) !== undefined);
+      });
+    });
+    await Promise.all(starts);
   }
 
   async #client(run: RunPlan): Promise<void> {

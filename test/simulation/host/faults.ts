@@ -45,9 +45,17 @@ export class Faults {
     });
     for (const fault of FAULTS) {
       if (!plan.faults.has(fault) || FACTORS[fault] === undefined) continue;
-      this.#random.set(fault, randomFor(plan.seed, fault));
+      if (!this.#random.has(fault)) this.#random.set(fault, randomFor(plan.seed, fault));
       this.#arm(fault);
     }
+  }
+
+  /** Lets one of the plan's faults strike within a few ms. */
+  strikeSoon(random: SimRandom): void {
+    if (this.#random.size === 0) return;
+    this.#later(random, [0.2, 5], () => {
+      if (this.#world.isFaulty) this.#strike(random.pick([...this.#random.keys()]), random);
+    });
   }
 
   #arm(fault: Fault): void {

@@ -2,7 +2,7 @@
 
 import type { RuntimeEvents } from "../../../src/api/events.ts";
 import { ClusterNode } from "../../../src/cluster/cluster-node.ts";
-import { HISTORY_LIMITS, RETENTION } from "../../../src/model/base/limits.ts";
+import { HISTORY_LIMITS } from "../../../src/model/base/limits.ts";
 import type { Member } from "../../../src/model/commands/members.ts";
 import type { Replica } from "../../../src/replica/replica.ts";
 import type { NodeCore } from "../../../src/runtime/node-core.ts";
@@ -293,7 +293,7 @@ export class HostNode {
           });
         },
       },
-      retention: RETENTION,
+      retention: world.oracle.retention.limits,
       timing: plan.timing,
       saveWaitMs: plan.timing.idleFlushMs,
       limits: plan.limits,

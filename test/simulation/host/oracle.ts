@@ -21,6 +21,7 @@ import { expectRule } from "../core/violation.ts";
 import { Chains } from "./chains.ts";
 import { Kinship } from "./kinship.ts";
 import { PlaceWatch } from "./placed.ts";
+import { keysOfRuns, RetentionCheck } from "./retention.ts";
 import { StatePrint } from "./state-digest.ts";
 
 /** Indexes of what every log begins behind: a state without rows. */
@@ -75,6 +76,7 @@ export class Oracle {
   readonly steps = new Map<string, CommittedStep>();
   /** Attempts that have come to these results, and the terms that they began in; each effect has one of its own. */
   readonly computedIn = new Map<string, { readonly term: number; readonly attempt: number }>();
+  readonly retention = new RetentionCheck();
   readonly #entries = new Map<number, CommittedEntry>();
   readonly #state = new MemoryState();
   readonly #machine = new Machine({ group: 1, state: this.#state });
@@ -135,6 +137,11 @@ export class Oracle {
     return [...rows, ...this.#kinship.left()];
   }
 
+  /** The keys of all rows that belong to a run. */
+  keysOfRuns(): string[] {
+    return keysOfRuns([...this.#state.rows.keys()]);
+  }
+
   /** Some node holds this for committed. True when it is news. @throws {Violation} */
   committed(entry: CommittedEntry): boolean {
     const { index, term, bytes } = entry;
@@ -173,6 +180,7 @@ export class Oracle {
       this.#leave(effect);
       this.#kinship.note(effect);
       this.#places.note(effect);
+      this.retention.note(effect, machineTime);
     }
     this.#kinship.applied();
     this.#chains.applied();

@@ -2,6 +2,7 @@
  * The plan that a seed draws before its first event: sizes, options, latencies, runs, and enabled faults. As in the core simulator, each
  * seed enables or disables whole fault classes, and some seeds have no faults.
  */
+import { RETENTION, type Retention } from "../../../src/model/base/limits.ts";
 import type { ReplicaLimits, TimingOptions } from "../../../src/replica/options.ts";
 import { JOURNAL_FILE_BYTES } from "../../../src/storage/journal/journal.ts";
 import { randomFor, type SimRandom } from "../core/random.ts";
@@ -96,6 +97,19 @@ export interface HostPlan {
   /** Where steps run: as in the product, or never on the leader while another node can. */
   readonly stepPlacement: "any" | "others";
   readonly runs: readonly RunPlan[];
+  /** Null if the seed has no such part. */
+  readonly expiry: ExpiryPlan | null;
+}
+
+/** A second part with faults, in which the nodes have a short retention. */
+export interface ExpiryPlan {
+  readonly retention: Retention;
+  readonly faultyMs: number;
+  /** Runs that start meanwhile, so that each scan finds some to delete. */
+  readonly runs: readonly Pick<
+    RunPlan,
+    "workflowId" | "workflow" | "seed" | "length" | "startAtMs"
+  >[];
 }
 
 /** What a seed is planned by. */
@@ -111,6 +125,7 @@ const CALM_RATIO = 0.08;
 const FAULT_RATIO = 0.4;
 const SINGLE_FAULT_RATIO = 0.15;
 const EARLY_RATIO = 0.3;
+const EXPIRY_RATIO = 0.3;
 /** Longer than any write of a slow disk. */
 const DISK_STALL_MS = 1500;
 /** How often a node runs with the timing and limits of the product. */
@@ -163,7 +178,26 @@ export function planOf({ seed, without = [], hasLearners = false }: PlanOptions)
       ...drawStreamed(randomFor(seed, "words")),
     ],
     journalFileBytes: random.pick([256, 256, 4096, 4096, 16 * 1024, 64 * 1024, JOURNAL_FILE_BYTES]),
+    expiry: drawExpiry(randomFor(seed, "expiry")),
   };
+}
+
+/** With ages up to 4 s, a node scans once a second, which is as often as it can. */
+function drawExpiry(random: SimRandom): ExpiryPlan | null {
+  if (!random.chance(EXPIRY_RATIO)) return null;
+  const faultyMs = random.pick([2500, 4500]);
+  const retention = random.pick([
+    { ...RETENTION, ageMs: random.pick([1, 300, 1500]) },
+    { ageMs: random.pick([1500, 4000]), endedRunsMax: random.pick([0, 1, 4]) },
+  ]);
+  const runs = Array.from({ length: random.between(4, 12) }, (_, at) => ({
+    workflowId: `late-${at}`,
+    workflow: random.pick(["program", "play", "family", "serial", "streamed"] as const),
+    seed: random.below(2 ** 31),
+    length: random.between(1, 5),
+    startAtMs: random.below(faultyMs),
+  }));
+  return { retention, faultyMs, runs };
 }
 
 function drawFaults(random: SimRandom, without: readonly Fault[]): Set<Fault> {

@@ -2,14 +2,18 @@
  * One simulated run: a cluster of whole nodes (core, host, storage schema, transport, machine, engine, user functions) on virtual time,
  * with disks that lose unsynced writes, a network that loses, delays and partitions, and clients that call any node. Faults come first;
  * then everything heals, and every run must end with the same result on every node.
+ *
+ * Some seeds then restart the nodes with a short retention, and the faults return. That part comes last, so that no check of the clients
+ * has to excuse a missing run.
  */
+import { randomFor } from "../core/random.ts";
 import { BadDays, PROGRESS_MS } from "./bad-days.ts";
 import { Clients } from "./clients.ts";
 import { Faults } from "./faults.ts";
 import { HostCluster } from "./host-cluster.ts";
 import type { Boot, HostNode } from "./host-node.ts";
 import { Outside } from "./outside.ts";
-import { type HostPlan, type PlanOptions, planOf } from "./plan.ts";
+import { type ExpiryPlan, type HostPlan, type PlanOptions, planOf } from "./plan.ts";
 import { World } from "./world.ts";
 
 /** What became of a seed that went well. */
@@ -23,6 +27,8 @@ export interface HostSummary {
   /** Steps that another node than the leader has carried out. */
   readonly elsewhere: number;
   readonly acknowledged: number;
+  /** Runs that retention has deleted. */
+  readonly deleted: { readonly byAge: number; readonly byCount: number };
   readonly boots: number;
   readonly terms: number;
   readonly virtualMs: number;
@@ -36,6 +42,8 @@ const ORDER_MS = 30_000;
 const OPEN_MS = 10_000;
 /** Virtual time by which faults are prolonged while they keep a cluster from being founded. */
 const FOUNDING_MS = 3000;
+/** A node first scans for expired runs 1 s after its start. Under frequent crashes, none would live that long. */
+const BEFORE_SCAN_MS = 900;
 const CALLBACKS_MAX = 3_000_000;
 
 export class HostSimulation {
@@ -65,7 +73,8 @@ export class HostSimulation {
     await this.#badDay("firstDeath");
     if (!this.plan.isFaultyEarly) await this.#until(() => this.#isFounded(), ORDER_MS);
     const clients = this.#watch(this.#clients.work());
-    new Faults(world, this.#cluster).begin();
+    const faults = new Faults(world, this.#cluster);
+    faults.begin();
     // No call is accepted before, so the faults would meet no run.
     await this.#until(() => this.#isFounded(), FOUNDING_MS);
     await this.#until(() => false, this.plan.faultyMs);
@@ -82,22 +91,12 @@ export class HostSimulation {
       () => oracle.leftBehind().length === 0,
       () => oracle.leftBehind().join(", "),
     );
-    await this.#expect(
-      "all nodes come together",
-      HEAL_MS,
-      () => this.#isTogether(),
-      () => this.#apart(),
-    );
+    await this.#expectTogether();
     await this.#compareEndings();
     for (const fault of ["plannedStop", "clockJump", "hungDisk"] as const)
       await this.#badDay(fault);
-    this.#cluster.expectOneCluster();
-    await this.#expect(
-      "no node keeps anything of a step that is over",
-      ORDER_MS,
-      () => this.#cluster.wanted.every((node) => attemptsAt(node) === 0),
-      () => this.#cluster.wanted.map((node) => `${node.nodeId}: ${attemptsAt(node)}`).join(),
-    );
+    await this.#expectAtRest();
+    if (this.plan.expiry !== null) await this.#expire(this.plan.expiry, faults);
     await this.#close();
     return {
       seed: this.plan.seed,
@@ -108,10 +107,63 @@ export class HostSimulation {
       effects: this.#outside.effectCount,
       elsewhere: this.#cluster.elsewhere,
       acknowledged: this.#clients.acknowledged,
+      deleted: oracle.retention.deleted,
       boots: this.#cluster.all.reduce((sum, { boots }) => sum + boots, 0),
       terms: this.#cluster.leaders.size,
       virtualMs: Math.round(scheduler.now()),
     };
+  }
+
+  /** Lets retention delete all runs, those of the first part too, while faults strike. */
+  async #expire({ retention, faultyMs, runs }: ExpiryPlan, faults: Faults): Promise<void> {
+    const { oracle, trace } = this.world;
+    const random = randomFor(this.plan.seed, "faults at deletions");
+    oracle.retention.limits = retention;
+    // One node has the entry as committed, and none has saved its changes.
+    oracle.retention.onDeleted = () => {
+      trace.note("retention deletes runs");
+      faults.strikeSoon(random);
+    };
+    const { running } = this.#cluster;
+    await this.#close();
+    this.world.isOver = false;
+    for (const node of running) node.start();
+    const starts = this.#watch(this.#clients.startOnly(runs));
+    await this.#until(() => false, BEFORE_SCAN_MS);
+    this.world.isFaulty = true;
+    faults.begin();
+    await this.#until(() => false, faultyMs);
+    this.#heal();
+    let checkedIndex = 0;
+    const isEmpty = (): boolean => {
+      if (!starts.isDone || checkedIndex === oracle.lastIndex) return false;
+      checkedIndex = oracle.lastIndex;
+      return oracle.keysOfRuns().length === 0;
+    };
+    await this.#expect("retention leaves no row of a run", HEAL_MS, isEmpty, () => {
+      return `${JSON.stringify(oracle.keysOfRuns())}\n  ${this.#stuck()}`;
+    });
+    await this.#expectTogether();
+    await this.#expectAtRest();
+  }
+
+  async #expectTogether(): Promise<void> {
+    await this.#expect(
+      "all nodes come together",
+      HEAL_MS,
+      () => this.#isTogether(),
+      () => this.#apart(),
+    );
+  }
+
+  async #expectAtRest(): Promise<void> {
+    this.#cluster.expectOneCluster();
+    await this.#expect(
+      "no node keeps anything of a step that is over",
+      ORDER_MS,
+      () => this.#cluster.wanted.every((node) => attemptsAt(node) === 0),
+      () => this.#cluster.wanted.map((node) => `${node.nodeId}: ${attemptsAt(node)}`).join(),
+    );
   }
 
   #isFounded(): boolean {
