@@ -263,32 +263,29 @@ describe("commands", () => {
       wire: { retire: { runs: [{ ...REFERENCE, fromSeq: 5, throughSeq: 4 }] } },
       field: "RetiredRun.throughSeq",
     },
-    {
-      name: "too many rows",
-      wire: { retire: { runs: [{ ...REFERENCE, fromSeq: 1, throughSeq: RETIRE_ROWS_MAX + 1 }] } },
-      field: "Retire.runs",
-    },
-    {
-      name: "too many runs",
-      wire: { retire: { runs: Array.from({ length: RETIRE_RUNS_MAX + 1 }, () => REFERENCE) } },
-      field: "Retire.runs",
-    },
-    {
-      name: "too many requests",
-      wire: {
-        retire: {
-          requests: Array.from({ length: RETIRE_REQUESTS_MAX + 1 }, () => ({
-            workflowId: "a",
-            requestId: new Uint8Array(16),
-          })),
-        },
-      },
-      field: "Retire.requests",
-    },
   ])("with $name are refused: $field", ({ wire, field }) => {
     const encoded = raftwork.Command.encode(wire).finish();
     expect(() => decodeCommand(encoded, at)).toThrow(MalformedBytesError);
     expect(() => decodeCommand(encoded, at)).toThrow(`expected ${field} to be`);
+  });
+
+  test("with more than a leader puts into one are read, because they are committed", () => {
+    const run = { ...REFERENCE, runNumber: 1, fromSeq: 0, throughSeq: RETIRE_ROWS_MAX };
+    const runs = Array.from({ length: RETIRE_RUNS_MAX + 1 }, () => run);
+    const requests = Array.from({ length: RETIRE_REQUESTS_MAX + 1 }, () => ({
+      workflowId: "a",
+      requestId: new Uint8Array(16),
+    }));
+    const commands = [
+      { type: "Retire", runs, requests, requestsBefore: 1 },
+      { type: "Admit", queue: "q", windowMs: 1, runs: runs.map(() => REFERENCE) },
+      {
+        type: "Deliver",
+        rows: runs.map(() => ({ workflowId: "a", runNumber: 1, key: "child#0" })),
+      },
+    ] as const;
+    for (const command of commands)
+      expect(decodeCommand(encodeCommand(command), at)).toEqual(command);
   });
 
   test("with a number past 2^53 are refused", () => {

@@ -110,8 +110,8 @@ export class Nodes extends MemoryNodes {
 
   async wait<T>(work: Promise<T>): Promise<T> {
     let isDone = false;
-    const done = () => (isDone = true);
-    work.then(done, done);
+    const end = () => (isDone = true);
+    work.then(end, end);
     await this.until(() => isDone);
     return work;
   }

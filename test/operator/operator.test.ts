@@ -1,16 +1,13 @@
 /** A sample of the careless operator's seeds. `npm run sim:operator -- --seed N` prints the calls of one. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { IS_SLOW, range, testSeed } from "../support/suite.ts";
+import { range, testSeed } from "../support/suite.ts";
 import { CALLS } from "./calls.ts";
 import { Operator, operate } from "./operator.ts";
 
-test.each(range(IS_SLOW ? 50 : 3, testSeed()))(
-  "no node stops and no row is left (SEED=%d)",
-  async (seed) => {
-    await expect(operate(seed)).resolves.toBeUndefined();
-  },
-);
+test.each(range(50, testSeed()))("no node stops and no row is left (SEED=%d)", async (seed) => {
+  await expect(operate(seed)).resolves.toBeUndefined();
+});
 
 test("the operator makes every public call", async () => {
   using operator = new Operator(1);

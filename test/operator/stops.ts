@@ -11,7 +11,7 @@ export function workflowsOf({ defineWorkflow }: typeof Raftwork): Raftwork.AnyWo
     defineWorkflow({ ...named("job"), retention: "5m" }, async (ctx) => {
       await times(20, () => ctx.step("part", () => 1));
     }),
-    defineWorkflow(named("mistaken"), async () => await new Promise(() => {})),
+    defineWorkflow(named("mistaken"), async () => new Promise(() => {})),
     defineWorkflow(named("order"), async (ctx, isSecond?: boolean) => {
       if (isSecond) return ctx.waitForSignal("paid");
       ctx.onUpdate("quote", {

@@ -19,7 +19,7 @@ const REPORTS_PER_DAY = IS_FULL ? 24 : 2;
 /** The errors that the incidents cause, after the workflow id. */
 const EXPECTED_ERROR = /^(order-\d+: a run failed|survey-\d+: run blocked on this node)$/;
 /** Rows that outlive all runs: those of the cluster, the fences of statuses, and a queue's starts in its last window. */
-const PERMANENT_KEY = /^(machine$|members$|published\/|status\/[^/]+0$|queueStarts\/)/;
+const PERMANENT_KEY = /^(machine$|members$|published\/|status\/[^/]+0$)/;
 /** The evening's check is at 23:30. No run ends near that time of day, so none is about to expire. */
 const BEFORE_MIDNIGHT_MS = 30 * 60_000;
 
@@ -85,14 +85,13 @@ class Month {
     const peak = (week: number, part: "state" | "tables", kind: string, unit: "rows" | "bytes") =>
       Math.max(...range(7, 7 * week - 6).map((day) => this.#sizes[day][part][kind]?.[unit] ?? 0));
     // The row `members` grows on PostgreSQL with each restart, up to its limit of removed members.
-    const { schedule, members: _members, queueStarts, ...weekly } = this.#sizes[28].state;
+    const { schedule, members: _members, ...weekly } = this.#sizes[28].state;
     for (const kind of Object.keys(weekly)) {
       for (const unit of ["rows", "bytes"] as const)
         expect(peak(4, "state", kind, unit), `${unit} of ${kind}`).toBeLessThanOrEqual(
           Math.ceil(1.03 * peak(3, "state", kind, unit)),
         );
     }
-    expect(queueStarts.rows, "one day's mails").toBeLessThanOrEqual(4);
     if (IS_FULL) expect(schedule.rows).toBeLessThan(peak(3, "state", "schedule", "rows") / 2);
     // Snapshots are written every few days, and include the schedule's history.
     for (const table of Object.keys(this.#sizes[28].tables))

@@ -1,5 +1,6 @@
 /** Goal: the owner of a proposal gets its outcome, even if the log has closed and reports nothing more. */
 import { expect, test } from "vitest";
+import { encodeCommand } from "../../../src/model/commands/command.ts";
 import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { type ProposalOutcome, Proposals } from "../../../src/workflow/leader/proposals.ts";
 import { FakeDisk, FakeLog } from "../../support/fake-log.ts";
@@ -10,7 +11,7 @@ function setUp(): { log: FakeLog; proposals: Proposals; propose: () => ProposalO
   const proposals = new Proposals({ log, scheduler, inFlightBytesMax: 64 * 1024 * 1024 });
   const propose = (): ProposalOutcome[] => {
     const outcomes: ProposalOutcome[] = [];
-    proposals.propose(new Uint8Array(1), 1, "engine", {
+    proposals.propose(encodeCommand({ type: "Deliver", rows: [] }), 1, "engine", {
       proposalSettled: (outcome) => outcomes.push(outcome),
     });
     return outcomes;
