@@ -111,7 +111,8 @@ export function startFork(
   // unhandled messages, and the source therefore continues to owe all of them.
   const unhandled =
     run.workflowId === source.workflowId ? droppedOf(source, command) : source.unhandled;
-  if (owed.length === 0) {
+  // An active source is indexed when it ends.
+  if (owed.length === 0 && !(command.isCorrected && source.status === "running")) {
     indexOwing(source, source, false, changes);
     const isNewest = readHead(changes, source.workflowId).runNumber === source.runNumber;
     if (!(isNewest && isOpenFailure(source)))
@@ -317,7 +318,7 @@ class Fork {
     const changes = this.#changes;
     const from = this.#source;
     if (command.type !== "Signal" && command.type !== "Update") return event;
-    const move = { from, to: run, movesCopies: this.#command.movesCopies };
+    const move = { from, to: run, isCorrected: this.#command.isCorrected };
     const isSameId = from.workflowId === run.workflowId;
     const { workflowId, runNumber } = run;
     const { machineTime } = changes;

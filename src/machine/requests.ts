@@ -85,29 +85,29 @@ export function retainRequest(
 interface Move {
   readonly from: RunName;
   readonly to: MachineRun;
-  readonly movesCopies: boolean | undefined;
+  readonly isCorrected: boolean | undefined;
 }
 
 /**
  * Points a request at the run that takes over its message in a continue-as-new or a fork, so that a repeat or a waiting caller finds that
- * run. Without `movesCopies`, it writes the rows that releases through 0.5.0 write, unless they stop there (copied-messages.ts).
+ * run. Without `isCorrected`, it writes the rows that releases through 0.5.0 write, unless they stop there (corrections.ts).
  */
 export function moveRequest(command: CallCommand, move: Move, changes: BatchChanges): void {
-  const { from, to, movesCopies = false } = move;
-  const request = movesCopies ? { ...command, workflowId: to.workflowId } : command;
+  const { from, to, isCorrected = false } = move;
+  const request = isCorrected ? { ...command, workflowId: to.workflowId } : command;
   const { workflowId, requestId } = request;
   const record = acceptedRequest(request, from, changes);
   if (record === undefined) return;
   const moved = { ...record, runNumber: to.runNumber };
   if (record.kept !== true) {
     changes.putReadable(requestKey(workflowId, requestId), encodeRequestRecord(moved));
-  } else if (movesCopies) {
+  } else if (isCorrected) {
     forgetRequest(request, changes);
     retainRequest(request, { ...moved, heldBy: undefined }, changes);
   } else if (changes.runs.get(workflowId)?.runNumber === (record.heldBy ?? to.runNumber)) {
     changes.remove(heldKey(from, requestId));
     retainRequest(request, moved, changes);
-  } else moveRequest(command, { from, to, movesCopies: true }, changes);
+  } else moveRequest(command, { from, to, isCorrected: true }, changes);
 }
 
 /** Returns the request of a message that a run has accepted; undefined if it has expired, or the id is that of the start it came with. */

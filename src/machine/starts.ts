@@ -386,7 +386,7 @@ export function continueAsNew(
   if (command.start.place === undefined) keepQueueSlot({ from: run, to: next }, changes);
   inheritChildren({ from: run, to: next }, changes);
   for (const event of carried) {
-    moveRequest(event.command, { from: run, to: next, movesCopies: command.movesCopies }, changes);
+    moveRequest(event.command, { from: run, to: next, isCorrected: command.isCorrected }, changes);
     const { command: sent } = event;
     if (sent.type === "Cancel") handleCancel(next, { ...event, command: sent }, changes, 1);
     else appendEvent(next, event, changes);

@@ -89,8 +89,8 @@ export const LEVELS = {
 
   /** A Retire may name the requests of any queue. Older members stop if its name and their prefix are longer than a workflow id. */
   longRequestNames: 7,
-  /** `movesCopies` of a continuation, a fork or an adoption (machine/copied-messages.ts). */
-  copiedMessages: 7,
+  /** `isCorrected` of a continuation, a fork or an adoption (machine/corrections.ts). */
+  corrections: 7,
   /** A child may be adopted while its fork is partly deleted. Older members stop at the missing events. */
   partlyDeletedForks: 7,
 } as const;

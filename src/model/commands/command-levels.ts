@@ -116,12 +116,12 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [7, 4],
     ]),
   ],
-  // RunContinueAsNew: owed, moves_copies.
+  // RunContinueAsNew: owed, is_corrected.
   [
     22,
     new Map([
       [6, LEVELS.leftSagas],
-      [7, LEVELS.copiedMessages],
+      [7, LEVELS.corrections],
     ]),
   ],
   // Retire: held, kept.
@@ -160,7 +160,7 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [5, LEVELS.stepStarts],
     ]),
   ],
-  // RunFork: place, open_children, inherits, relatives, moves_copies.
+  // RunFork: place, open_children, inherits, relatives, is_corrected.
   [
     34,
     new Map([
@@ -168,16 +168,16 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [4, 3],
       [5, 4],
       [6, 5],
-      [7, LEVELS.copiedMessages],
+      [7, LEVELS.corrections],
     ]),
   ],
-  // ChildAdopt: resumes, fork, moves_copies.
+  // ChildAdopt: resumes, fork, is_corrected.
   [
     37,
     new Map([
       [8, 4],
       [9, 4],
-      [10, LEVELS.copiedMessages],
+      [10, LEVELS.corrections],
     ]),
   ],
   // RunDelete: unmarks, is_decided, drops_handler.

@@ -223,8 +223,8 @@ export interface RunContinueAsNew extends RunRef {
   readonly start: RunStart;
   /** Keys of the compensations of the sagas that it leaves open. */
   readonly owed?: readonly string[] | undefined;
-  /** Set by the leader if the new run takes over a message that a fork has copied (machine/copied-messages.ts). */
-  readonly movesCopies?: true | undefined;
+  /** Set by the leader where releases through 0.5.0 could apply the command wrongly (machine/corrections.ts). */
+  readonly isCorrected?: true | undefined;
 }
 
 // The commands of RUN_FORMS.
@@ -382,10 +382,10 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
   RunClosing: tableForm(31, "RunClosing", { ...REF_FIELDS, onlyCleanUp: optional(flag) }),
   RunContinueAsNew: commandForm(22, "runContinueAsNew", {
     message: raftwork.RunContinueAsNew,
-    toWire: ({ kept, start, owed = [], movesCopies, ...rest }: RunContinueAsNew) => ({
+    toWire: ({ kept, start, owed = [], isCorrected, ...rest }: RunContinueAsNew) => ({
       ...rest,
       owed: [...owed],
-      movesCopies: movesCopies ?? null,
+      isCorrected: isCorrected ?? null,
       kept: [...kept],
       start: startToWire(start),
     }),
@@ -506,7 +506,7 @@ function continueAsNewFromWire(wire: raftwork.RunContinueAsNew.$Properties): Run
     kept: rangesFromWire(wire.kept),
     start: start ? startFromWire(start) : malformed("RunContinueAsNew.start", "a start", "none"),
     ...(wire.owed?.length ? { owed: wire.owed } : null),
-    ...(wire.movesCopies === true ? { movesCopies: true } : null),
+    ...(wire.isCorrected === true ? { isCorrected: true } : null),
   };
 }
 
@@ -536,7 +536,7 @@ export function forkToWire({
   place,
   openChildren = [],
   relatives = [],
-  movesCopies,
+  isCorrected,
 }: RunFork): raftwork.RunFork.$Properties {
   return {
     start: startToWire(start),
@@ -544,7 +544,7 @@ export function forkToWire({
     place: place === undefined ? null : queueEntryToWire(place),
     openChildren: [...openChildren],
     relatives: [...relatives],
-    movesCopies: movesCopies ?? null,
+    isCorrected: isCorrected ?? null,
     inherits: start.forkedFrom.inherited === undefined ? null : true,
   };
 }
@@ -569,6 +569,6 @@ export function forkFromWire(wire: raftwork.RunFork.$Properties): RunFork {
     ...(wire.place ? { place: queueEntryFromWire(wire.place) } : null),
     ...(openChildren.length > 0 ? { openChildren } : null),
     ...(relatives.length > 0 ? { relatives } : null),
-    ...(wire.movesCopies === true ? { movesCopies: true } : null),
+    ...(wire.isCorrected === true ? { isCorrected: true } : null),
   };
 }

@@ -158,7 +158,7 @@ export const LINK_FORMS: FormsOf<Send | Sent | ChildEnded | ChildAdopt | Deliver
       restart: restart === null ? null : startToWire(restart),
       resumes: resume === undefined ? null : true,
       fork: resume?.fork ? forkToWire(resume.fork) : null,
-      movesCopies: resume?.fork?.movesCopies ?? null,
+      isCorrected: resume?.fork?.isCorrected ?? null,
     }),
     fromWire: (wire): ChildAdopt => ({
       type: "ChildAdopt",

@@ -1,5 +1,5 @@
 /**
- * Repairs a directory that a release through 0.5.0 has damaged as it stopped at a copied message (machine/copied-messages.ts).
+ * Repairs a directory that a release through 0.5.0 has damaged as it stopped at a copied message (machine/corrections.ts).
  *
  * With a Raft thread, such a node still saved its state after the failed entry had changed the unsaved events of its runs: a run that the
  * entry ends has lost them, and one that it appends to has too many. All other rows are those from before the entry.
@@ -9,7 +9,7 @@
  *
  * Invariant: a history is changed only if its saved events agree with the computed ones, byte for byte.
  */
-import { withCopiesMarked } from "../../machine/copied-messages.ts";
+import { withCorrections } from "../../machine/corrections.ts";
 import { Machine, type RunView } from "../../machine/machine.ts";
 import { copyOf } from "../../machine/run-events.ts";
 import { readHead, recordsOf } from "../../machine/run-view.ts";
@@ -73,7 +73,7 @@ export function repairOfTornSave(journal: Journal, logger: Logger): StateChanges
   if (failed === undefined || !commands.some(({ type }) => MAY_STOP.has(type))) return null;
   const saved = new Machine({ group: 0, state: disk });
   const { members } = saved.members();
-  if (members.length > 1 && levelOfAll(members) >= LEVELS.copiedMessages) return null;
+  if (members.length > 1 && levelOfAll(members) >= LEVELS.corrections) return null;
   // All entries need the least rewinding. The recent ones depend on no run that has been deleted since.
   const all = batches(journal.firstIndex(), appliedIndex + 1);
   const recent = all.filter(
@@ -112,7 +112,11 @@ function recompute(disk: StateReader, earlier: readonly Uint8Array[], failed: Ui
   for (const batch of earlier) rewound.apply(batch);
   const { machine, state } = rewound;
   const view = machine.view();
-  if (commandsOf(failed).every((command) => withCopiesMarked(command, () => view) === command))
+  if (
+    commandsOf(failed).every(
+      (command) => withCorrections(command, () => view, LEVELS.first) === command,
+    )
+  )
     return repair;
   const lengths = new Map(Array.from(view.runs.values(), (run) => [run, run.historyLength]));
   // The changes of this entry do not reach `state`.

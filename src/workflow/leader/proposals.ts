@@ -11,7 +11,7 @@
  * The commands of a run commit in the order of their proposal, except that one which waits for its level can be overtaken.
  */
 import { APPLIED, type BatchChanges } from "../../machine/batch-changes.ts";
-import { withCopiesMarked } from "../../machine/copied-messages.ts";
+import { withCorrections } from "../../machine/corrections.ts";
 import type { CommandResult } from "../../machine/effects.ts";
 import { type Command, checkCommand, encodeCommand } from "../../model/commands/command.ts";
 import {
@@ -127,6 +127,11 @@ export class Proposals {
     return !this.#requests.isEmpty;
   }
 
+  /** Yields the workflow ids of the engine's proposals that wait until all members are upgraded. */
+  *awaitingUpgrade(): Iterable<string> {
+    for (const { command } of this.#tooNew) yield workflowIdOf(checkCommand(command));
+  }
+
   /** Sets the command level that all members support. If it has risen, retries the proposals that waited for it. */
   knownToAll(level: number): void {
     const isHigher = level > this.#knownLevel;
@@ -167,7 +172,7 @@ export class Proposals {
     } catch (error) {
       return this.#refuse(error as Error, owner);
     }
-    const marked = withCopiesMarked(decoded, this.#state);
+    const marked = withCorrections(decoded, this.#state, this.#knownLevel);
     const command = marked === decoded ? encoded : encodeCommand(marked);
     // One object serves as the log's proposal and as the entry in `#requests`, which saves an allocation for every command.
     this.#submit({ command, term, source, owner, ticket: NO_TICKET }, decoded);
@@ -188,8 +193,7 @@ export class Proposals {
   #submit(request: ProposalRequest, decoded: Command): void {
     if (this.#knownLevel < this.#newestLevel && this.#isTooNew(request)) return;
     if (request.command.length >= LARGE_BYTES || this.large.waitingBytes > 0) {
-      const workflowId = "workflowId" in decoded ? decoded.workflowId : "";
-      if (this.large.add(request, workflowId, this.#log.inFlightBytes)) return;
+      if (this.large.add(request, workflowIdOf(decoded), this.#log.inFlightBytes)) return;
       return settleLater(request.owner, { type: "dropped", reason: "overloaded" });
     }
     request.ticket = this.#requests.add(request);
@@ -248,6 +252,10 @@ export class Proposals {
     else settleLater(request.owner, { type: "tooNew", knownLevel });
     return true;
   }
+}
+
+function workflowIdOf(command: Command): string {
+  return "workflowId" in command ? command.workflowId : "";
 }
 
 /** Reports an outcome in a microtask, because callers do not expect it before `propose` returns. */

@@ -40,7 +40,7 @@ const BUGS: readonly Mutant[] = [
     patches: [
       {
         file: REQUESTS,
-        original: "movesCopies ? { ...command, workflowId: to.workflowId } : command",
+        original: "isCorrected ? { ...command, workflowId: to.workflowId } : command",
         replacement: "command",
       },
     ],

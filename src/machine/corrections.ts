@@ -1,12 +1,13 @@
 /**
- * Finds the continuations and forks that take over a message which an earlier fork has copied. Releases through 0.5.0 move the request of
- * such a message wrongly, and may stop:
- * - A copy under another workflow id still names the old id, and they look for its request there.
+ * Marks the continuations and forks that releases through 0.5.0 apply wrongly, and may stop at:
+ * - A message that a fork has copied to another workflow id still names the old id, and they look for its request there.
  * - A second fork may retain an update's request (`heldBy`), and they expect that fork to be the active run.
+ * - They list an active source among the ended runs that owe something, and never remove that row.
  *
- * The leader sets `movesCopies` in these commands, whichever node has planned them. That field makes `moveRequest` handle both cases, and
- * its command level keeps the command out of the log while such a release is a member.
+ * The leader sets `isCorrected` in these commands, whichever node has planned them. That field makes apply handle them correctly, and its
+ * command level keeps the command out of the log while such a release is a member.
  */
+import { LEVELS } from "../model/base/levels.ts";
 import type {
   Command,
   RunContinueAsNew,
@@ -20,19 +21,25 @@ import { acceptedRequest } from "./requests.ts";
 import { findRun, type RunView } from "./run-view.ts";
 import { messagesIn } from "./unhandled.ts";
 
-/** Returns the command with `movesCopies` if it needs that, and otherwise the same object. It only reads `state()`. */
-export function withCopiesMarked(command: Command, state: () => BatchChanges): Command {
-  if (command.type === "RunContinueAsNew" && carriesCopy(command, state()))
-    return { ...command, movesCopies: true };
-  if (command.type === "RunFork" && forksCopy(command, state()))
-    return { ...command, movesCopies: true };
+/**
+ * Returns the command with `isCorrected` if it needs that, and otherwise the same object. It only reads `state()`. Once all members know
+ * the field, every fork gets it, which saves reading its source.
+ */
+export function withCorrections(
+  command: Command,
+  state: () => BatchChanges,
+  knownLevel: number,
+): Command {
+  if (command.type === "RunContinueAsNew")
+    return carriesCopy(command, state()) ? { ...command, isCorrected: true } : command;
+  const fork = command.type === "ChildAdopt" ? command.resume?.fork : command;
   if (
-    command.type === "ChildAdopt" &&
-    command.resume?.fork &&
-    forksCopy(command.resume.fork, state())
+    fork?.type !== "RunFork" ||
+    (knownLevel < LEVELS.corrections && !needsCorrection(fork, state()))
   )
-    return { ...command, resume: { fork: { ...command.resume.fork, movesCopies: true } } };
-  return command;
+    return command;
+  const corrected = { ...fork, isCorrected: true } as const;
+  return command.type === "ChildAdopt" ? { ...command, resume: { fork: corrected } } : corrected;
 }
 
 function carriesCopy(
@@ -48,11 +55,12 @@ function carriesCopy(
   );
 }
 
-function forksCopy(fork: RunFork, state: BatchChanges): boolean {
+function needsCorrection(fork: RunFork, state: BatchChanges): boolean {
   const { workflowId, runNumber, copiedThrough } = fork.start.forkedFrom;
   const source = findRun(state, workflowId, runNumber);
-  if (workflowId !== fork.workflowId || source === undefined || !isWhole(source, fork))
-    return false;
+  if (source === undefined || !isWhole(source, fork)) return false;
+  if (workflowId !== fork.workflowId)
+    return source.status === "running" && source.leftParked !== undefined;
   const ranges = [{ from: 1, through: copiedThrough }, ...fork.kept];
   return [...messagesIn(source, ranges, state).values()].some((message) => {
     if (namesOtherId(message, source)) return true;
