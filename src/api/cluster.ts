@@ -113,7 +113,8 @@ export interface Stall {
     | "replay"
     | "dispatch"
     | "timer"
-    | "label";
+    | "label"
+    | "upgrade";
   /** The reason as a sentence. */
   readonly description: string;
   /** How long the leader has seen it, in ms. */

@@ -124,3 +124,33 @@ test("an idle queue drops the start times of its rate limit", async () => {
   await nodes.wait(nodes.node("n1").runWorkflow("mail"));
   await expect(expireAll(nodes)).resolves.toBeUndefined();
 });
+
+test("a fork of a running run that has given up a parked step leaves nothing that needs attention", async () => {
+  const payment = defineWorkflow({ name: "payment", version: 1 }, async (ctx) => {
+    const options = { timeout: 10, retry: { maximumAttempts: 1, whenExhausted: "park" } } as const;
+    await ctx
+      .scope("pay", (inner) => inner.step("charge", () => nodes.pause(50), options), {
+        timeout: 100,
+      })
+      .catch(() => "given up");
+    await ctx.waitForSignal("go");
+  });
+  using nodes = await open(payment);
+  const run = await nodes.wait(nodes.node("n1").startWorkflow(payment));
+  await nodes.sleep(1000);
+  await nodes.wait(run.fork({ workflowId: "copy", from: 0 }));
+  await expireAll(nodes);
+  expect(await nodes.wait(nodes.node("n1").countNeedsLook())).toMatchObject({ all: 0 });
+});
+
+test("a continuation that waits for an upgrade is reported as stalled, until it continues", async () => {
+  using nodes = await open();
+  const { group } = nodes.core("n1");
+  group.knownToAll(6);
+  await nodes.wait(STOPS[2].cause(nodes.node("n1"), untilIn(nodes)));
+  await nodes.until(() => group.progress.stall !== null);
+  expect(group.progress.stall).toMatchObject({ reason: "upgrade", workflowId: "b" });
+  group.knownToAll(7);
+  await nodes.wait(STOPS[2].finish(nodes.node("n1")));
+  await nodes.until(() => group.progress.stall === null);
+});

@@ -164,8 +164,8 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     // There is a leader, so the likely cause is an update that it kept refusing because the run could not validate it yet.
     const found = `has a leader, but the run was not ready for the ${name} in time`;
     const advice =
-      "nothing was written. The run may be waiting for a handler before its continueAsNew, or for " +
-      "a node that has its workflow. Send the update again";
+      "nothing was written. The run may be waiting for a handler before its continueAsNew, for " +
+      "a node that has its workflow, or for the end of an upgrade. Send the update again";
     return new NoQuorumError({ group: log.group, found, advice });
   }
 

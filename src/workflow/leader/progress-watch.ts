@@ -29,10 +29,11 @@ const DESCRIPTIONS: Readonly<Record<Reason, string>> = {
   dispatch: "steps that may start do not",
   timer: "timers that are due do not fire",
   label: "no node with the label of a step can run it",
+  upgrade: "a run waits until all members are upgraded",
 };
 const REASONS = Object.keys(DESCRIPTIONS) as Reason[];
 /** Reasons that lie with a worker. They cause no transfer of leadership, because another leader would wait for that worker too. */
-const OF_WORKERS: ReadonlySet<Reason> = new Set(["delivery", "label"]);
+const OF_WORKERS: ReadonlySet<Reason> = new Set(["delivery", "label", "upgrade"]);
 
 const CHECKS_PER_TIMEOUT = 5;
 /** Number of slots, and of runs, that one check examines, so that it does not block the event loop. The next check continues there. */
@@ -178,6 +179,12 @@ export class ProgressWatch {
   *#due(slots: readonly RunSlot[], runs: readonly ActiveRun[]): Iterable<Due> {
     const { gate, hasRunningSteps } = this.#dispatcher;
     if (this.#options.proposals.hasUncommitted) yield { reason: "commit" };
+    for (const workflowId of this.#options.proposals.awaitingUpgrade()) {
+      const run = this.#options.runs.activeRun(workflowId);
+      if (run === undefined) continue;
+      yield { reason: "upgrade", run };
+      break;
+    }
     for (const slot of slots) {
       const { run, executor, progress } = slot;
       // A backlog run without evicted steps waits for room in the cache. While steps are running, that is no stall: their runs may fill the
