@@ -16,7 +16,7 @@ import { LEVELS } from "../../model/base/levels.ts";
 import type { AfterFailure } from "../../model/commands/call-facts.ts";
 import type { ChildAdopt, Command, RunStart } from "../../model/commands/command.ts";
 import type { ChildRecord } from "../../model/commands/run-links.ts";
-import type { Scheduler } from "../../util/scheduler.ts";
+import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { childCancelId } from "../execution/context/send-ids.ts";
 import type { RunExecutor } from "../execution/executor.ts";
 import type { CopiedChild, Operation, SendOwner } from "../execution/operation.ts";
@@ -49,6 +49,8 @@ export class ChildAdoptions {
   #started = new WeakMap<RunSlot, Set<string>>();
   /** Adoptions that apply has put off until the child's active run ends, by the child's workflow id. */
   readonly #waiting = new Map<string, (() => void)[]>();
+  /** Timers of the adoptions that wait for a deletion. */
+  readonly #timers = new Set<TimerHandle>();
 
   /** `resolved` is called when a placeholder of a fork is gone, so that the dispatcher can try the fork again. */
   constructor(
@@ -88,6 +90,8 @@ export class ChildAdoptions {
   end(): void {
     this.#started = new WeakMap();
     this.#waiting.clear();
+    for (const timer of this.#timers) this.#owner.scheduler.clearTimeout(timer);
+    this.#timers.clear();
   }
 
   async #adopt(slot: RunSlot, { operations, call }: RunExecutor, key: string): Promise<void> {
@@ -148,11 +152,12 @@ export class ChildAdoptions {
   }
 
   #propose(slot: RunSlot, command: Command): void {
-    const { term, scheduler } = this.#owner;
     if (command.type === "ChildAdopt" && this.#mayStopOlderMember(command)) {
-      scheduler.setTimeout(() => {
-        if (this.#owner.term === term) this.#propose(slot, command);
+      const timer = this.#owner.scheduler.setTimeout(() => {
+        this.#timers.delete(timer);
+        this.#propose(slot, command);
       }, DELETION_WAIT_MS);
+      this.#timers.add(timer);
       return;
     }
     this.#owner.proposeOwn(slot, command, {

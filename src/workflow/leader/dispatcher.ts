@@ -336,6 +336,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     this.gate.drain();
     this.workers.stopAssigning();
     for (const slot of slots) this.#abandonAll(slot, reason);
+    this.#adoptions.end();
     this.#timers.disarm();
     this.#attempts.stop();
     this.failures.stop();

@@ -296,7 +296,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   proposalSettled(outcome: ProposalOutcome): void {
-    // A committed command reaches the run through apply. Any other outcome means that the term is over or the run blocked, which ends this task.
+    // A committed command reaches the run through apply. Otherwise the term is over or the run is blocked, which ends this task.
     if (outcome.type !== "committed") this.#becomeAbandoned();
     if (this.#attempt === null) this.#owner.attemptSettled(this);
   }
