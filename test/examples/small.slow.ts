@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
 import { temporaryDirectory } from "../support/directories.ts";
+import { hideSuiteVariables } from "../support/suite.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const run = promisify(execFile);
@@ -325,6 +326,7 @@ test("39: the parked steps of a payroll are retried, completed and failed, and n
 });
 
 test("41: an order of a stopped node ships from the restored one", async () => {
+  hideSuiteVariables();
   expect(await example("41-offline-backup.ts")).toMatch(
     /Nothing was left out.\nshipped the teapot\n$/,
   );
