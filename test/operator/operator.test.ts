@@ -5,9 +5,13 @@ import { range, testSeed } from "../support/suite.ts";
 import { CALLS } from "./calls.ts";
 import { Operator, operate } from "./operator.ts";
 
-test.each(range(50, testSeed()))("no node stops and no row is left (SEED=%d)", async (seed) => {
-  await expect(operate(seed)).resolves.toBeUndefined();
-});
+// Seed 58 forks a step between its attempts, which reaches the one invariant of apply that seeds 1 to 50 do not.
+test.each([...range(50, testSeed()), 58])(
+  "no node stops and no row is left (SEED=%d)",
+  async (seed) => {
+    await expect(operate(seed)).resolves.toBeUndefined();
+  },
+);
 
 test("the operator makes every public call", async () => {
   using operator = new Operator(1);
