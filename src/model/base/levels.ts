@@ -87,6 +87,8 @@ export const LEVELS = {
   /** `RunStart.awaitsEnd` and `RunClosing.onlyCleanUp`. Until then, a start goes to a run that is ending. */
   endingRuns: 6,
 
+  /** Replay rules 5. */
+  rules5: 7,
   /** A Retire may name the requests of any queue. Older members stop if its name and their prefix are longer than a workflow id. */
   longRequestNames: 7,
   /** `isCorrected` of a continuation, a fork or an adoption (machine/corrections.ts). */

@@ -107,7 +107,14 @@ const RULE_VERSIONS = {
 export type ReplayRules = { readonly [Name in keyof typeof RULE_VERSIONS]: boolean };
 
 /** The command level from which all members support each version. */
-const VERSION_LEVELS = [LEVELS.first, LEVELS.rules1, LEVELS.rules2, LEVELS.rules3, LEVELS.rules4];
+const VERSION_LEVELS = [
+  LEVELS.first,
+  LEVELS.rules1,
+  LEVELS.rules2,
+  LEVELS.rules3,
+  LEVELS.rules4,
+  LEVELS.rules5,
+];
 
 /** The newest version of the rules. */
 export const REPLAY_RULES: number = VERSION_LEVELS.length - 1;
