@@ -82,9 +82,8 @@ describe.each(seeds(1, 20))("nodes 200 ms apart (SEED=%d)", (seed) => {
     at.network.isolate(old);
     await at.until(() => NODES.some((id) => id !== old && at.core(id).group.leads));
     const ledAt = at.scheduler.now();
+    await at.until(() => starts.some(({ nodeId }) => nodeId !== old), 3 * STEP_MS);
     await at.advance(1000);
-    const others = starts.filter(({ nodeId }) => nodeId !== old);
-    expect(others.length).toBeGreaterThan(0);
     expect(starts.filter(({ nodeId, atMs }) => nodeId === old && atMs >= ledAt)).toEqual([]);
   });
 });
