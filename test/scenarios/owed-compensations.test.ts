@@ -52,7 +52,7 @@ describeModes(MODES, (mode, test) => {
     state.broken = new Set(broken);
     const runtime = await openIn(mode, [order]);
     await runtime.startWorkflow(order, end, { workflowId: "order" });
-    await runtime.sleep("1s");
+    await runtime.sleep(1000 + mode.lateMs);
     const first = runtime.getRun("order", { runNumber: 1 });
     return {
       state,
@@ -78,7 +78,7 @@ describeModes(MODES, (mode, test) => {
         expect((await first.describe()).owedCompensations).toEqual([REFUND]);
         expect(await attention(runtime)).toEqual([]);
         await (status === "cancelled" ? first.cancel() : first.terminate());
-        await runtime.sleep("1s");
+        await runtime.sleep(1000 + mode.lateMs);
       }
       const reason = status === "failed" ? "failed" : "compensation";
       expect(await attention(runtime)).toEqual([`1 ${status} ${reason} ${REFUND}`]);
@@ -102,7 +102,7 @@ describeModes(MODES, (mode, test) => {
       await using shop = await open(end);
       shop.state.broken.clear();
       await shop.first.fork({ from: "pay#0/step:charge#0" });
-      await shop.runtime.sleep("1s");
+      await shop.runtime.sleep(1000 + mode.lateMs);
       expect((await attention(shop.runtime))[0]).toBe(`1 ${end} compensation ${REFUND}`);
     });
   }
@@ -113,7 +113,7 @@ describeModes(MODES, (mode, test) => {
     const run = runtime.getRun("order");
     const retry = async (from: string): Promise<string[]> => {
       await run.fork({ from });
-      await runtime.sleep("1s");
+      await runtime.sleep(1000 + mode.lateMs);
       return attention(runtime);
     };
     expect(await retry(RELEASE)).toEqual([`2 completed compensation ${REFUND},${RELEASE}`]);
