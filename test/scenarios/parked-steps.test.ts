@@ -209,7 +209,17 @@ describeModes(CALL_MODES, (mode, test) => {
       const run = await runtime.startWorkflow(workflow);
       await expect(run.waitForCompletion(SOON)).rejects.toThrow("no carrier");
       expect([...errors]).toEqual(["down", "refunded"]);
-      expect((await run.describe()).leftParked).toBeUndefined();
+      // The outcome of a step is unknown, and must be reported, exactly if a killed leader has lost one of its attempts.
+      const lost: string[] = [];
+      for (const name of shield ? ["send"] : ["send", "late"]) {
+        const key = `order#0/${shield ? "mail#0/" : ""}step:${name}#0`;
+        let hasFirst = false;
+        for await (const event of run.history())
+          hasFirst ||= event.key === key && Object(event.value).attempt === 1;
+        const isLost = !hasFirst || attempts(runtime, name) > RETRY.maximumAttempts;
+        if (isLost && mode.cluster?.kills === true) lost.push(key);
+      }
+      expect((await run.describe()).leftParked).toEqual(lost.length > 0 ? lost : undefined);
     });
   }
 
