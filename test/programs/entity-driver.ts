@@ -227,7 +227,9 @@ class EntityDriver {
     sent.wasSentWithStart ||= withStart && this.#ledger.rest === null;
     return new Promise((resolve) => {
       const sendUntilAnswered = async (): Promise<void> => {
-        for (let left = SENDS_MAX; left > 0; left -= 1) {
+        // Each crash can interrupt one call, and the sender needs one more after the last.
+        const crashes = this.#entity.actions.filter(({ type }) => type === "crash").length;
+        for (let left = Math.max(SENDS_MAX, crashes + 1); left > 0; left -= 1) {
           try {
             await this.#call(sent, withStart, resolve);
           } catch (error) {

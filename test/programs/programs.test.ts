@@ -58,6 +58,7 @@ for (const [seed, name] of [
   [712_212, "a fork that times out need not list an update that a cancelled fork has failed"],
   [713_026, "the effect of a third fork does not count for the attempts that threw before it"],
   [712_876, "the fork of a blocked fork is blocked at the same call"],
+  [752_232, "a sender gets its answer after three crashes in a row"],
   [791_221, "a fork is blocked in a saga that has the name of the catch after it"],
   [791_357, "a fork is blocked in a scope that has the name of the finally after it"],
   [793_351, "a fork that cannot resume a child, because its source dropped it, is refused"],
