@@ -293,7 +293,7 @@ class Driver {
     const leader = await runtime.leader();
     const nodeId =
       node === "leader" ? leader : (runtime.nodeIds.find((id) => id !== leader) as string);
-    this.#world.crashed(nodeId);
+    this.#world.crashed(nodeId, nodeId === leader);
     await runtime.kill(nodeId);
     this.#restarted = runtime.restart(nodeId, { downtime });
   }

@@ -70,6 +70,10 @@ for (const [seed, name] of [
   });
 }
 
+slowTest("a new leader need not count a queued step that started just before a crash", async () => {
+  expect(await violationsOf(programOf(730_136, true), 3)).toEqual([]);
+});
+
 test("a query sees a signal that waits behind the validation of an early update", async () => {
   const actions = [
     { type: "update", overlaps: true },

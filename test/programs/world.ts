@@ -73,6 +73,8 @@ export class World {
   onCall: () => void = () => {};
   /** The attempts in flight, with their nodes. */
   readonly #running = new Map<Attempt, { nodeId: string; signal: AbortSignal; stop: () => void }>();
+  /** Attempts that a leader started in the second before its crash. The log does not have them, so the next leader cannot count them. */
+  readonly #unrecorded = new Set<Attempt>();
   /** The idempotency keys of the results that have reached a function. */
   readonly #received = new Set<string>();
   #lastFields: Record<string, unknown> = {};
@@ -145,9 +147,10 @@ export class World {
   }
 
   /** Called before a node is killed, or all nodes. */
-  crashed(nodeId?: string): void {
+  crashed(nodeId?: string, isLeader = false): void {
     this.ledger.crashes.push(this.ledger.write(`crash of ${nodeId ?? "all nodes"}`));
     for (const [attempt, running] of this.#running) {
+      if (isLeader && this.clock.now() - attempt.startedAtMs < 1000) this.#unrecorded.add(attempt);
       if (nodeId !== undefined && running.nodeId !== nodeId) continue;
       attempt.lost ??= this.#isOverdue(attempt) ? "timeout" : "crash";
       running.stop();
@@ -240,6 +243,7 @@ export class World {
       this.ledger.violated("a step sees its tenant", `${site.path}: ${TENANTS.getStore()}`);
     }
     for (const [other, { signal }] of this.#running) {
+      if (this.#unrecorded.has(other)) continue;
       // An attempt that is aborted or lost gives up its slot, even if it goes on.
       if (site.work.queued && other.site.work.queued && other.lost === null && !signal.aborted)
         this.ledger.violated("a queue keeps its limit", `${site.path} beside ${other.site.path}`);
