@@ -88,6 +88,7 @@ interface Frame {
     /** The branches of each call that has failed. */
     readonly failedIn: Call["branches"][];
     hasMarker: boolean;
+    hasContinued: boolean;
     lastEnded: string;
     readonly pending: Set<string>;
   };
@@ -234,6 +235,7 @@ export class Interpreter {
       );
       if (root.continues && round === 1) {
         carried.round = 2;
+        frame.seen.hasContinued = true;
         return ctx.continueAsNew(carried);
       }
       if (flatten(root).some(({ type }) => type === "poll")) await this.#takeVotes(frame);
@@ -292,6 +294,7 @@ export class Interpreter {
         isCancelled: () => ctx.abortSignal.aborted,
         failedIn: [],
         hasMarker: false,
+        hasContinued: false,
         lastEnded: "",
         pending: new Set(),
       },
@@ -704,7 +707,10 @@ export class Interpreter {
       // This async function hides from the engine that nobody listens, and a race lets the run go on: that acts as a `catch`.
       const race = frame.combinators.findIndex(({ type }) => type === "race");
       const hasLost = race >= 0 && frame.combinators.slice(race).some(({ isSettled }) => isSettled);
-      if (isUndoFailed && !frame.catches && !hasLost) frame.notes.hasUncaughtUndoFailure = true;
+      // A run that has called `continueAsNew` continues, and owes the compensation.
+      const isLeft = race >= 0 && frame.seen.hasContinued;
+      if (isUndoFailed && !frame.catches && !hasLost && !isLeft)
+        frame.notes.hasUncaughtUndoFailure = true;
       throw error;
     }
   }

@@ -59,6 +59,8 @@ for (const [seed, name] of [
   [713_026, "the effect of a third fork does not count for the attempts that threw before it"],
   [712_876, "the fork of a blocked fork is blocked at the same call"],
   [752_232, "a sender gets its answer after three crashes in a row"],
+  [783_550, "a fork continues as new, and owes the compensation of a saga that lost a race"],
+  [790_262, "a run continues as new, and owes the compensation of a saga that lost a race"],
   [791_221, "a fork is blocked in a saga that has the name of the catch after it"],
   [791_357, "a fork is blocked in a scope that has the name of the finally after it"],
   [793_351, "a fork that cannot resume a child, because its source dropped it, is refused"],
