@@ -463,7 +463,8 @@ export function* smaller(whole: Part): Generator<Part> {
     }
   }
   for (const [field, value] of fields) {
-    if (field === "type" || typeof value === "object") continue;
+    // Without its own names, a program may fail for another reason.
+    if (field === "type" || field === "hasOwnNames" || typeof value === "object") continue;
     yield Object.fromEntries(fields.filter(([other]) => other !== field)) as unknown as Part;
   }
 }

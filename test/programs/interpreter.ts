@@ -71,13 +71,16 @@ interface Combinator {
   isSettled: boolean;
 }
 
+/** The parallel branches that a block is in: the index of each, by the path of the block that forks them. */
+type Branches = Readonly<Record<string, number>>;
+
 /** The place of a block in one execution of a function. */
 interface Frame {
   readonly ctx: WorkflowContext;
   readonly path: string;
   /** The names of the scopes around it, as the start of a `Call`'s name. */
   readonly scopes: string;
-  readonly branches: Call["branches"];
+  readonly branches: Branches;
   readonly item: number | undefined;
   /** The errors that the function or handler throws at its end. */
   readonly errors: unknown[];
@@ -86,10 +89,9 @@ interface Frame {
     hasError: boolean;
     readonly isCancelled: () => boolean;
     /** The branches of each call that has failed. */
-    readonly failedIn: Call["branches"][];
+    readonly failedIn: Branches[];
     hasMarker: boolean;
     hasContinued: boolean;
-    lastEnded: string;
     readonly pending: Set<string>;
   };
   /** For each `try` around it, the idempotency keys of the results that its body has received. */
@@ -144,6 +146,7 @@ export class Interpreter {
 
   readonly #isNewCode: boolean;
   readonly #repeatsInFork: boolean;
+  readonly #hasOwnNames: boolean;
   readonly #onFailure: FailureWorkflow | undefined;
   readonly #stepDefaults: typeof PARK | undefined;
 
@@ -151,6 +154,7 @@ export class Interpreter {
     this.#world = world;
     this.#isNewCode = code === "new";
     this.#repeatsInFork = repeatsInFork(program);
+    this.#hasOwnNames = program.hasOwnNames === true;
     this.#nameOf = namesOf(program);
     this.#stepDefaults = program.parks && PARK;
     this.#onFailure = program.onFailure && this.#defineFailureHandler();
@@ -295,7 +299,6 @@ export class Interpreter {
         failedIn: [],
         hasMarker: false,
         hasContinued: false,
-        lastEnded: "",
         pending: new Set(),
       },
       tried: [],
@@ -433,14 +436,17 @@ export class Interpreter {
     return `${frame.path}/${this.#nameOf(block)}`;
   }
 
+  /** The name that the engine gets for the call at `path`. */
+  #callName(path: string, usual: string): string {
+    return this.#hasOwnNames ? path : usual;
+  }
+
   /** Makes a call to the context, and notes it with its outcome. */
   async #call<T>(frame: Frame, path: string, name: string, make: () => Promise<T>): Promise<T> {
     const { notes, scopes, branches, seen } = frame;
     const call: Call = {
       path,
       name: scopes + name,
-      branches,
-      after: seen.lastEnded,
       beside: [...seen.pending],
       outcome: "pending",
     };
@@ -460,7 +466,6 @@ export class Interpreter {
       throw error;
     } finally {
       seen.pending.delete(path);
-      seen.lastEnded = path;
     }
   }
 
@@ -470,9 +475,10 @@ export class Interpreter {
     frame: Frame,
     make: (name: string, inner: Frame) => Promise<T>,
   ): Promise<T> {
-    const name = block.name ?? this.#nameOf(block);
+    const path = this.#pathOf(block, frame);
+    const name = this.#callName(path, block.name ?? this.#nameOf(block));
     const inner = { ...frame, scopes: `${frame.scopes}${name}/` };
-    return this.#call(frame, this.#pathOf(block, frame), name, () => make(name, inner));
+    return this.#call(frame, path, name, () => make(name, inner));
   }
 
   #combine<T>(
@@ -549,13 +555,14 @@ export class Interpreter {
   async #step(block: BlockOf<"step">, frame: Frame): Promise<void> {
     const { ctx, sagas, notes, account, item, handling } = frame;
     const world = this.#world;
-    const name = block.helper ? "setStatus" : (block.name ?? this.#nameOf(block));
+    const path = this.#pathOf(block, frame);
+    const usual = block.helper ? "setStatus" : (block.name ?? this.#nameOf(block));
+    const name = this.#callName(path, usual);
     const repeatedBy = this.#repeatsInFork
       ? (handling?.repeatedBy ?? (outlivesFailure(frame) ? "fork" : undefined))
       : block.helper
         ? "step"
         : handling?.repeatedBy;
-    const path = this.#pathOf(block, frame);
     const isAfterMarker = frame.seen.hasMarker;
     const site: Site = {
       path,
@@ -668,9 +675,10 @@ export class Interpreter {
     const repeatedBy = this.#repeatsInFork ? "fork" : block.repeats || isShared ? own : null;
     const inner: Frame = { ...frame, handling: { ...after, repeatedBy } };
     if (block.unshielded) return this.#sequence(body, inner);
-    const name = block.name ?? `${this.#nameOf(block)} ${clause}`;
+    const path = `${this.#pathOf(block, frame)}.${clause}`;
+    const name = this.#callName(path, block.name ?? `${this.#nameOf(block)} ${clause}`);
     const options = { shield: true, ...(repeatedBy === "scope" && REPEAT) };
-    return this.#call(frame, `${this.#pathOf(block, frame)}.${clause}`, name, () =>
+    return this.#call(frame, path, name, () =>
       this.#open(name, body, { ...inner, scopes: `${frame.scopes}${name}/` }, options),
     );
   }

@@ -41,10 +41,7 @@ export interface Call {
   readonly path: string;
   /** What the engine is told: the names of its scopes and its own, without counts. */
   readonly name: string;
-  /** The parallel branches that it is in: the index of each, by the path of the block that forks them. */
-  readonly branches: Readonly<Record<string, number>>;
-  /** The path of the call that had ended last when it was made, and the paths of those that had not ended. */
-  readonly after: string;
+  /** The paths of the calls that had not ended when it was made. */
   readonly beside: readonly string[];
   outcome: "pending" | "resolved" | "rejected";
 }

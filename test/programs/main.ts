@@ -1,6 +1,7 @@
 /** `npm run sim:programs`: runs the programs of a range of seeds, or the one in `PROGRAM`. Exit code 1 after a violation, or a share above its bound. */
 import { parseArgs } from "node:util";
 import { type Program, programOf, report, runAndJudge, shrink, violationsOf } from "./check.ts";
+import { SHARED_NAME, tryOwnNames } from "./shared-names.ts";
 import { escapesOf, Tally } from "./tally.ts";
 
 const { values } = parseArgs({
@@ -16,6 +17,8 @@ const { values } = parseArgs({
     survey: { type: "boolean", default: false },
     // Does not shrink the first violation.
     brief: { type: "boolean", default: false },
+    // Fails a program even if it passes with a name for each call. `--seed` implies it.
+    strict: { type: "boolean", default: false },
     // Prints the program of `--seed` with its ledger, as it is.
     print: { type: "boolean", default: false },
     // Only checks whose names contain this.
@@ -23,6 +26,7 @@ const { values } = parseArgs({
   },
 });
 const nodes = Number(values.nodes);
+const isStrict = values.strict || values.seed !== undefined;
 
 async function runSeeds(): Promise<boolean> {
   const from = Number(values.seed ?? values.from);
@@ -34,11 +38,16 @@ async function runSeeds(): Promise<boolean> {
   const repairs: Record<string, number> = {};
   let seed = from;
   for (; seed < from + count && performance.now() < endMs; seed += 1) {
-    const program = programOf(seed, values.park);
-    const [ledger, verdict] = await runAndJudge(program, nodes);
-    tally.add(seed, escapesOf(ledger, verdict));
+    const drawn = programOf(seed, values.park);
+    const [ledger, verdict] = await runAndJudge(drawn, nodes);
+    const renamed = verdict.violations.length > 0 ? await tryOwnNames(drawn, ledger, nodes) : null;
+    const isLimit = renamed?.violations.length === 0;
+    tally.add(seed, [...escapesOf(ledger, verdict), ...(isLimit ? ([SHARED_NAME] as const) : [])]);
     for (const how of ledger.repairs) repairs[how] = (repairs[how] ?? 0) + 1;
-    for (const { check, seen } of verdict.violations) {
+    if (isLimit) console.log(`seed ${seed} passes only with a name for each call`);
+    if (isLimit && !isStrict) continue;
+    const { program, violations } = renamed && !isLimit ? renamed : { program: drawn, ...verdict };
+    for (const { check, seen } of violations) {
       if (!check.includes(values.only)) continue;
       failed.set(check, [...(failed.get(check) ?? []), seed]);
       if (values.survey) continue;
@@ -50,8 +59,8 @@ async function runSeeds(): Promise<boolean> {
   console.log(values.park ? `repairs: ${JSON.stringify(repairs)}` : tally.toString());
   for (const [check, seeds] of failed)
     console.log(`${seeds.length} × ${check}: seeds ${seeds.slice(0, 12).join(" ")}`);
-  // The bounds are those of the programs with forks.
-  const excesses = values.park ? [] : tally.excesses("new");
+  // The other bounds are those of the programs with forks.
+  const excesses = tally.excesses("new", values.park ? [SHARED_NAME] : undefined);
   for (const excess of excesses) console.error(`above its bound: ${excess}`);
   const violating = new Set([...failed.values()].flat()).size;
   console.log(

@@ -13,12 +13,10 @@ import {
   type Effect,
   type EndedRun,
   type Ledger,
-  type MixUp,
   type RunRef,
   runName,
   type Violation,
 } from "./ledger.ts";
-import { isInvisible } from "./mix-ups.ts";
 import { lostParkedEffects, unparkedFailures } from "./parking.ts";
 import { attemptsMaxOf, durationOf } from "./world.ts";
 
@@ -33,10 +31,8 @@ export type Exemption =
   | "an added compensation may have undone a step of unknown outcome"
   | "an added compensation of a failed step was taken for that of another"
   | "a fork warned that it had not reached the step"
-  | "new code skipped the call that had failed"
   | "a child started over"
   | "the user chose to repeat"
-  | "no history tells two calls apart"
   | "a fork was blocked only after a wrong result"
   | "an awaited marker let a sibling get ahead";
 
@@ -51,12 +47,10 @@ type Check = (facts: Facts) => Iterable<string>;
 
 const CHECKS: Readonly<Record<string, Check>> = {
   *"a result reaches the call that made it"(facts) {
-    for (const mixUp of facts.ledger.mixUps) {
-      const { run, receiver, maker } = mixUp;
+    for (const { run, receiver, maker } of facts.ledger.mixUps) {
       // Some shifts show only a few calls later. No effect may stand twice even then.
       const isBlocked = run !== null && facts.endsBlocked(run);
       if (facts.excuses("a fork was blocked only after a wrong result", isBlocked)) continue;
-      if (facts.excuses("no history tells two calls apart", facts.isUnavoidable(mixUp))) continue;
       yield `${receiver} got that of ${maker} in ${run === null ? "a replay" : runName(run)}`;
     }
   },
@@ -80,8 +74,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
         facts.excuses(
           "a compensation failed",
           facts.hasFailedUndo(run, site.path) || facts.owesUndo(run, site.path),
-        ) ||
-        facts.excuses("no history tells two calls apart", facts.isMixedUp(site.path))
+        )
       )
         continue;
       yield `${site.path} stands, and ${runName(run)} is ${run.status}`;
@@ -97,8 +90,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
       for (const run of facts.forksOf(undoing)) {
         const relies = run === undoing || facts.receipt(run, site.path) === idempotencyKey;
         if (!relies || !facts.hasCompleted(run, site.sagas)) continue;
-        if (!facts.excuses("no history tells two calls apart", facts.isMixedUp(site.path)))
-          yield `${runName(run)} completed without ${site.path}`;
+        yield `${runName(run)} completed without ${site.path}`;
       }
     }
   },
@@ -106,8 +98,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   *"an effect is undone once"(facts) {
     for (const { by, undoneBy } of facts.effects) {
       if (undoneBy.length <= 1) continue;
-      if (!facts.excuses("no history tells two calls apart", facts.isMixedUp(by.site.path)))
-        yield `${by.site.path} was undone ${undoneBy.length} times`;
+      yield `${by.site.path} was undone ${undoneBy.length} times`;
     }
     for (const [first, second] of pairs(
       facts.undos.filter(({ outcome }) => outcome === "succeeded"),
@@ -208,8 +199,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
         facts.excuses(
           "an added compensation of a failed step was taken for that of another",
           facts.hasStandIn(early),
-        ) ||
-        facts.excuses("no history tells two calls apart", facts.isMixedUp(early.by.site.path))
+        )
       )
         continue;
       yield `${early.by.site.path} in ${runName(early.by.run)} and ${runName(late.by.run)}`;
@@ -236,8 +226,6 @@ const CHECKS: Readonly<Record<string, Check>> = {
         facts.excuses("the outcome of a step is unknown", facts.isInDoubt(effect))
       )
         continue;
-      const isMixedUp = isFork && facts.isMixedUp(first.site.path);
-      if (facts.excuses("no history tells two calls apart", isMixedUp)) continue;
       yield `${first.site.path} in ${runName(first.run)} and ${runName(second.run)}`;
     }
   },
@@ -577,38 +565,7 @@ class Facts {
     return (
       runName(first.run) !== runName(second.run) &&
       (this.excuses("a child started over", this.#startsOver(first, second)) ||
-        this.excuses("the user chose to repeat", this.#mayRepeat(first)) ||
-        this.excuses(
-          "new code skipped the call that had failed",
-          this.#takesFailedKey(first, second),
-        ))
-    );
-  }
-
-  /** Under a new marker the fork has left a failed call out, so the next of that name has its key. Nothing shows that before it runs. */
-  #takesFailedKey(first: Attempt, second: Attempt): boolean {
-    const hasMarker = (run: RunRef): boolean =>
-      this.run(run).history.some(({ key }) => key?.startsWith("patch:"));
-    const isSkipped = ({ run, operation, site }: Attempt): boolean =>
-      runName(run) === runName(first.run) &&
-      operation === second.operation &&
-      !this.ledger.notesOf(second.run).calls.has(site.path);
-    return hasMarker(second.run) && !hasMarker(first.run) && this.ledger.attempts.some(isSkipped);
-  }
-
-  /** The first mix-up of a workflow id is one that no engine can notice. It shifts the later calls of that run and of its forks too. */
-  isUnavoidable({ run }: MixUp): boolean {
-    const first = this.ledger.mixUps.find((one) => one.run?.workflowId === run?.workflowId);
-    if (run === null || !first?.run || !isInvisible(first, this.ledger)) return false;
-    return this.forksOf(this.run(first.run)).includes(this.run(run));
-  }
-
-  /** The step is, or is in, a call whose outcome an unavoidable mix-up has taken or replaced. */
-  isMixedUp(path: string): boolean {
-    return this.ledger.mixUps.some(
-      (mixUp) =>
-        [mixUp.maker, mixUp.receiver].some((call) => `${path}/`.startsWith(`${call}/`)) &&
-        this.isUnavoidable(mixUp),
+        this.excuses("the user chose to repeat", this.#mayRepeat(first)))
     );
   }
 

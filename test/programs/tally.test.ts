@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { range } from "../support/suite.ts";
 import { Ledger } from "./ledger.ts";
+import { SHARED_NAME } from "./shared-names.ts";
 import { type Escape, escapesOf, Tally } from "./tally.ts";
 
 /** A series of `total` programs, of which the first `count` escape in this way. */
@@ -37,7 +38,7 @@ test("the margin of new seeds shrinks as the series grows", () => {
 });
 
 test("one seed never exceeds even the lowest bound", () => {
-  expect(series("no history tells two calls apart", 1, 1).excesses("new")).toEqual([]);
+  expect(series(SHARED_NAME, 1, 1).excesses("new")).toEqual([]);
 });
 
 test("programs without a fork do not lower the share of refused forks", () => {

@@ -7,8 +7,8 @@
 import type { Verdict } from "./check.ts";
 import type { Exemption as EntityExemption } from "./entity-oracle.ts";
 import type { Ledger } from "./ledger.ts";
-import { hasRepeatedName } from "./mix-ups.ts";
 import type { Exemption as TreeExemption } from "./oracle.ts";
+import { hasRepeatedName, SHARED_NAME } from "./shared-names.ts";
 
 /** `programs.test.ts` runs the seeds from 1 to this one in the slow suite, and applies the bounds to them without a margin. */
 export const FIXED_PROGRAMS = 200;
@@ -22,10 +22,8 @@ const EXEMPTION_PERCENT_MAX: Readonly<Record<TreeExemption | EntityExemption, nu
   "an added compensation may have undone a step of unknown outcome": 0.5,
   "an added compensation of a failed step was taken for that of another": 1,
   "a fork warned that it had not reached the step": 0.5,
-  "new code skipped the call that had failed": 0.5,
   "a child started over": 1.5,
   "the user chose to repeat": 4.5,
-  "no history tells two calls apart": 0.5,
   "a fork was blocked only after a wrong result": 1,
   "an awaited marker let a sibling get ahead": 0.5,
   "a handler was cut short": 17,
@@ -44,7 +42,12 @@ const FORK_PERCENT_MAX = {
 } as const;
 
 const NO_FORK = "no fork was asked for";
-const PERCENT_MAX = { ...EXEMPTION_PERCENT_MAX, [NO_FORK]: 58, ...FORK_PERCENT_MAX } as const;
+const PERCENT_MAX = {
+  ...EXEMPTION_PERCENT_MAX,
+  [SHARED_NAME]: 0.4,
+  [NO_FORK]: 58,
+  ...FORK_PERCENT_MAX,
+} as const;
 
 /** A way in which a program escapes a check. */
 export type Escape = keyof typeof PERCENT_MAX;
@@ -80,12 +83,16 @@ export class Tally {
   }
 
   /** Returns a line for each share above its bound. Fixed seeds get no margin; new ones get one for chance, which shrinks as they add up. */
-  excesses(seeds: "fixed" | "new"): string[] {
-    return ESCAPES.filter((name) => {
-      const { count, total } = this.#shareOf(name);
-      if (100 * count <= PERCENT_MAX[name] * total) return false;
-      return seeds === "fixed" || chanceOf(count, total, PERCENT_MAX[name] / 100) < FALSE_ALARM_MAX;
-    }).map((name) => this.#line(name).trim());
+  excesses(seeds: "fixed" | "new", names: readonly Escape[] = ESCAPES): string[] {
+    return names
+      .filter((name) => {
+        const { count, total } = this.#shareOf(name);
+        if (100 * count <= PERCENT_MAX[name] * total) return false;
+        return (
+          seeds === "fixed" || chanceOf(count, total, PERCENT_MAX[name] / 100) < FALSE_ALARM_MAX
+        );
+      })
+      .map((name) => this.#line(name).trim());
   }
 
   toString(): string {

@@ -15,7 +15,7 @@ const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
 const SIMULATORS = {
   core: { entry: "test/simulation/core-main.ts", options: ["--events", String(KNOWN_EVENTS)] },
   host: { entry: "test/simulation/host-main.ts", options: [] },
-  programs: { entry: "test/programs/main.ts", options: ["--brief"] },
+  programs: { entry: "test/programs/main.ts", options: ["--brief", "--strict"] },
   operator: { entry: "test/operator/main.ts", options: [] },
 };
 
