@@ -3,30 +3,18 @@
  * itself; one of them gets none, and is set aside when its wait is over.
  * One order cannot be shipped while its depot is closed. Its step is parked, until this program opens the depot and retries it.
  *
- *   npm start                 runs them and prints the receipts; started again it prints the same ones
- *   SLOW=1 npm start          leaves time to kill it: kill -9 it, start it again, and it goes on where it was
- *   npm start -- --stay       stays open, so that you can look at the runs in a browser
- *   npm start -- --reset      starts afresh
+ * `npm start` runs this program, kills it in the middle, and starts it again; start.ts lists the flags.
  *
- * Nobody is charged twice, however often it is killed: a step whose checkpoint is there never runs again, and one that
- * was in flight runs again with the same idempotency key.
+ * No order is charged twice, however often it is killed: a step that has completed never runs again, and one that was in flight
+ * runs again with the same idempotency key, which the payment provider recognizes.
  */
-import { once } from "node:events";
-import { mkdir, readFile, rm } from "node:fs/promises";
+import { mkdir, rm } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import { defineWorkflow, matchesError, type RunOf, signal, WorkflowRuntime } from "raftwork";
 import { serve } from "raftwork/server";
+import { type Order, readOrders } from "./order-file.ts";
 import { PaymentLedger } from "./payment-ledger.ts";
-
-interface Order {
-  readonly id: string;
-  readonly customer: string;
-  readonly sku: string;
-  readonly quantity: number;
-  readonly cents: number;
-  /** What goes wrong at the first attempt to charge. */
-  readonly trouble?: string;
-}
 
 interface Receipt {
   readonly order: string;
@@ -38,14 +26,25 @@ interface Receipt {
   readonly status: string;
 }
 
+interface OrderRun {
+  readonly order: Order;
+  readonly run: RunOf<typeof processOrder>;
+}
+
 const DIRECTORY = process.env["ORDER_EXAMPLE_DIR"] ?? "./data/order-example";
-/** From here on somebody has to approve. */
+/** An order of this amount or more needs an approval. */
 const APPROVAL_CENTS = 50_000;
-/** Nobody approves a sofa. */
+/** This order gets no approval. */
 const NOT_APPROVED = "1015";
 /** This order ships from a depot that is closed at first. */
 const FROM_CLOSED_DEPOT = "1012";
-const STEP_MS = Number(process.env["SLOW"] ?? 0) * 1500 || 40;
+const SLOW = Number(process.env["SLOW"]);
+const STEP_MS = SLOW > 0 ? Math.ceil(SLOW * 1500) : 40;
+
+// Ends together with start.ts, even if that is killed.
+if (process.send !== undefined && !process.connected) process.exit(1);
+process.on("disconnect", () => process.exit(1));
+process.channel?.unref();
 
 if (process.argv.includes("--reset")) await rm(DIRECTORY, { recursive: true, force: true });
 await mkdir(DIRECTORY, { recursive: true });
@@ -57,8 +56,12 @@ const processOrder = defineWorkflow(
     name: "process_order",
     version: 1,
     signals: { approved: signal<{ by: string }>() },
+    // An order whose run was deleted would start again, because it stays in the file.
+    retention: "forever",
     // A step that runs out of attempts waits for an operator, and does not fail its order.
-    stepDefaults: { retry: { maximumAttempts: 3, whenExhausted: "park" } },
+    stepDefaults: {
+      retry: { maximumAttempts: 3, initialInterval: STEP_MS, whenExhausted: "park" },
+    },
   },
   async (ctx, order: Order): Promise<Receipt> => {
     const status = await ctx.replicatedVar("status", "received");
@@ -68,9 +71,10 @@ const processOrder = defineWorkflow(
     });
     await status.set("reserved");
     const charge = await ctx.step("charge", async ({ attempt, idempotencyKey }) => {
-      await delay(STEP_MS);
-      if (order.trouble !== undefined && attempt === 1) throw new Error(order.trouble);
+      if (order.trouble && attempt === 1) throw new Error(order.trouble);
       const { chargeId } = await ledger.charge(order, idempotencyKey);
+      // The worst moment for a crash: the money is taken, and the answer is on its way.
+      await delay(STEP_MS * 2);
       return { chargeId, attempts: attempt };
     });
     await status.set("charged");
@@ -103,59 +107,81 @@ const processOrder = defineWorkflow(
 const runtime = await WorkflowRuntime.open({
   dataDir: `${DIRECTORY}/raftwork`,
   workflows: [processOrder],
-  // Failed attempts are warnings by default; here the lines below tell of them.
+  // Failed attempts are logged as warnings by default.
   logLevel: "error",
-});
-runtime.events.on("checkpointSet", ({ workflowId, key }) => {
-  console.log(`  ${workflowId}  ${key}`);
-});
-runtime.events.on("stepFailed", ({ workflowId, key, error, isParked }) => {
-  const next = isParked ? "is parked" : "will be retried";
-  console.log(`! ${workflowId}  ${key} failed and ${next}: ${error.message}`);
 });
 // The dashboard of this process; see docs/guide/dashboard.md.
 const { url } = await serve(runtime);
-console.log(`Dashboard: ${url}`);
+if (SLOW > 0) print(`Dashboard: ${url}`);
 
-const lines = (await readFile(new URL("orders.jsonl", import.meta.url), "utf8")).trim().split("\n");
-const orders = lines.map((line): Order => JSON.parse(line));
-// The workflow id makes starting idempotent: a run that is there, or has ended, is found and not started again.
-const runs = await Promise.all(
-  orders.map((order) =>
-    runtime.startWorkflow(processOrder, order, { workflowId: `order-${order.id}` }),
-  ),
+const orders = await readOrders(new URL("orders.jsonl", import.meta.url), (line, reason) =>
+  print(`Skipped line ${line} of orders.jsonl: ${reason}`),
 );
-const started = runs.filter((run) => run.started).length;
-console.log(`${started} orders started, ${runs.length - started} found`);
+const runs = (await Promise.all(orders.map(start))).filter((one) => one !== null);
+const started = runs.filter(({ run }) => run.started).length;
+print(`${started} orders started, ${runs.length - started} found on disk`);
+await Promise.all(runs.map(finish));
 
-for (const [at, run] of runs.entries()) {
-  const order = orders[at];
-  if (order === undefined || order.cents < APPROVAL_CENTS || order.id === NOT_APPROVED) continue;
-  await approve(run, order);
-}
+const charged = await ledger.countByOrder();
+const counts = runs.map(({ order }) => charged.get(order.id) ?? 0);
+const charges = counts.reduce((sum, count) => sum + count, 0);
+const twice = counts.filter((count) => count > 1).length;
+print(
+  `The payment ledger has ${charges} charges for ${runs.length} orders: ${twice} charged twice.`,
+);
+if (counts.some((count) => count !== 1)) process.exitCode = 1;
 
-await retryWhenParked(`order-${FROM_CLOSED_DEPOT}`);
-
-printTable(await Promise.all(runs.map((run) => run.waitForCompletion())));
 if (process.argv.includes("--stay")) {
-  console.log(`\nThe dashboard stays at ${url} until you press Ctrl-C`);
-  await Promise.race([once(process, "SIGINT"), once(process, "SIGTERM")]);
+  const stopped = new Promise((resolve) => process.on("SIGINT", resolve).on("SIGTERM", resolve));
+  print(`Dashboard: ${url} (until you press Ctrl-C)`);
+  await stopped;
 }
 await runtime.close();
 
-/** The signal's id makes it safe to send it again at every start of this program. */
-async function approve(run: RunOf<typeof processOrder>, order: Order): Promise<void> {
+/** The workflow id makes a start idempotent: a run that exists, or has ended, is found and not started again. */
+async function start(order: Order, at: number): Promise<OrderRun | null> {
+  // The orders come in one after another.
+  const startDelay = Math.round((at / orders.length) * 20 * STEP_MS);
+  const options = { workflowId: `order-${order.id}`, startDelay };
   try {
-    await run.signal("approved", { by: "Ada" }, { signalId: `approve-${order.id}` });
+    const run = await runtime.startWorkflow(processOrder, order, options);
+    if (run.started || isDeepStrictEqual(await inputOf(run), order)) return { order, run };
+    print(`Skipped order ${order.id}: it has changed since its start. Use --reset.`);
+  } catch (error) {
+    print(`Skipped order ${order.id}: ${String(error)}`);
+  }
+  return null;
+}
+
+/** The first event of a run has its input. */
+async function inputOf(run: OrderRun["run"]): Promise<unknown> {
+  for await (const { value } of run.history()) return value;
+  return undefined;
+}
+
+/** Does what the shop's staff would do, and prints the order when it has ended. */
+async function finish({ order, run }: OrderRun): Promise<void> {
+  if (order.cents >= APPROVAL_CENTS && order.id !== NOT_APPROVED) await approve({ order, run });
+  if (order.id === FROM_CLOSED_DEPOT) await retryWhenParked(run);
+  const { total, status, attempts } = await run.waitForCompletion();
+  const notes = [status];
+  if (order.id === FROM_CLOSED_DEPOT) notes.push("depot was closed");
+  if (attempts > 1) notes.push("charge retried");
+  print(`${order.id}  ${order.sku.padEnd(17)} ${total.padStart(11)}  ${notes.join("; ")}`);
+}
+
+/** The signal's id makes it safe to send it again at every start of this program. */
+async function approve({ order, run }: OrderRun): Promise<void> {
+  try {
+    await run.signal("approved", { by: "sales" }, { signalId: `approve-${order.id}` });
   } catch (error) {
     // A run that has ended needs no approval.
     if (!matchesError(error, "RunEndedError")) throw error;
   }
 }
 
-/** Does what an operator would do: fixes the cause, and retries the parked step. */
-async function retryWhenParked(workflowId: string): Promise<void> {
-  const run = runtime.getRun(workflowId);
+/** Fixes the cause, and retries the parked step. */
+async function retryWhenParked(run: OrderRun["run"]): Promise<void> {
   for (;;) {
     const { status, needsLook } = await run.describe();
     if (status !== "running") return;
@@ -163,20 +189,10 @@ async function retryWhenParked(workflowId: string): Promise<void> {
     await delay(STEP_MS);
   }
   isDepotOpen = true;
-  console.log(`! ${workflowId}  the depot is open: retrying the parked step`);
   await run.retry();
 }
 
-function printTable(rows: readonly Receipt[]): void {
-  const columns = ["order", "customer", "total", "charge", "attempts", "parcel", "status"] as const;
-  const widths = columns.map((column) =>
-    Math.max(column.length, ...rows.map((row) => `${row[column]}`.length)),
-  );
-  const print = (cells: readonly string[]): void => {
-    console.log(cells.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join("  "));
-  };
-  console.log("");
-  print(columns);
-  print(widths.map((width) => "-".repeat(width)));
-  for (const row of rows) print(columns.map((column) => `${row[column]}`));
+/** Control characters from the file must not reach the terminal. */
+function print(line: string): void {
+  console.log(line.replace(/\p{Cc}/gu, " "));
 }

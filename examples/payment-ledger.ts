@@ -51,4 +51,14 @@ export class PaymentLedger {
     this.#charges.set(idempotencyKey, charge);
     return charge;
   }
+
+  /** Counts the charges in the file, by order id. */
+  async countByOrder(): Promise<Map<string, number>> {
+    const counts = new Map<string, number>();
+    for (const line of (await readFile(this.#path, "utf8")).split("\n").slice(0, -1)) {
+      const { orderId }: Charge = JSON.parse(line);
+      counts.set(orderId, (counts.get(orderId) ?? 0) + 1);
+    }
+    return counts;
+  }
 }

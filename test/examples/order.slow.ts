@@ -1,8 +1,8 @@
 /**
- * Goal: the first example keeps its promises with real processes: after SIGKILL and a restart it resumes from its last checkpoints,
- * charges no customer twice, and prints the same receipts on every later start.
+ * Goal: `npm start` tells the truth on one screen: its worker is killed, every order ends, and none is charged twice. Method: real
+ * processes, and the ledger's file.
  */
-import { readFile } from "node:fs/promises";
+import { cp, mkdir, readFile, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { beforeEach, expect, test } from "vitest";
@@ -16,17 +16,19 @@ beforeEach(() => {
   directory = temporaryDirectory();
 });
 
-function start(environment: Record<string, string> = {}): Child {
+function start(flags: string[] = [], environment = {}, program = "examples/start.ts"): Child {
   const env = { ...process.env, ORDER_EXAMPLE_DIR: directory, ...environment };
-  return new Child(["--import", "tsx", "examples/01-order.ts"], { cwd: root, env });
+  return new Child(["--import", "tsx", program, ...flags], { cwd: root, env });
 }
 
-function receiptsOf(stdout: string): string[] {
-  return stdout.split("\n").filter((line) => /^10\d\d /.test(line));
+async function outputOf(child: Child): Promise<string[]> {
+  const { code, stderr } = await child.ended;
+  expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
+  return child.lines();
 }
 
-function checkpointsOf(stdout: string): string[] {
-  return stdout.split("\n").filter((line) => line.startsWith("  order-"));
+function receiptsIn(lines: string[]): string[] {
+  return lines.filter((line) => /^10\d\d /.test(line)).sort();
 }
 
 async function chargedOrders(): Promise<string[]> {
@@ -34,54 +36,90 @@ async function chargedOrders(): Promise<string[]> {
   return lines.map((line) => (JSON.parse(line) as { orderId: string }).orderId).sort();
 }
 
-/** Seven per order; the order that is never approved is not shipped. */
-const CHECKPOINTS = 20 * 7 - 1;
-const orderIds = Array.from({ length: 20 }, (_, at) => `${1001 + at}`);
+const ORDER_IDS = Array.from({ length: 20 }, (_, at) => `${1001 + at}`);
+const SUMMARY = "The payment ledger has 20 charges for 20 orders: 0 charged twice.";
 
-test("the example ends with a receipt for each order", async () => {
-  const { code, stdout, stderr } = await start().ended;
-  expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
-  expect(receiptsOf(stdout).map((line) => line.slice(0, 4))).toEqual(orderIds);
-  expect(await chargedOrders()).toEqual(orderIds);
-  expect(stdout).toMatch(/step:ship#0 failed and is parked.*retrying the parked step/s);
-  const statuses = receiptsOf(stdout).map((line) =>
-    line.replace(/^.*(parcel\S*|none) +/, "").trim(),
-  );
-  expect(statuses.filter((status) => status === "shipped")).toHaveLength(17);
-  expect(statuses.filter((status) => status === "shipped, approved by Ada")).toHaveLength(2);
-  expect(statuses[14]).toBe("set aside: not approved");
+test("the worker is killed in the middle, and each order gets one line and one charge", async () => {
+  const lines = await outputOf(start());
+  const receipts = receiptsIn(lines);
+  expect(receipts.map((line) => line.slice(0, 4))).toEqual(ORDER_IDS);
+  expect(await chargedOrders()).toEqual(ORDER_IDS);
+  expect(lines.join("\n")).toMatch(/EUR.*SIGKILL.*0 orders started, 20 found.*EUR/s);
+  expect(lines.at(-1)).toBe(SUMMARY);
+  expect(lines).toHaveLength(24);
+  expect(lines.filter((line) => line.length > 80)).toEqual([]);
+  expect(receipts.filter((line) => line.includes("shipped"))).toHaveLength(19);
+  expect(receipts.filter((line) => line.includes("approved by sales"))).toHaveLength(2);
+  expect(receipts[14]).toContain("set aside: not approved");
+
+  const again = await outputOf(start());
+  expect(receiptsIn(again)).toEqual(receipts);
+  expect(again.join()).not.toContain("SIGKILL");
+  expect(await chargedOrders()).toEqual(ORDER_IDS);
 });
 
-test("after each of three kills it resumes, charges no customer twice, and prints the same receipts", async () => {
-  const committed = new Set<string>();
-  for (const more of [25, 22, 23]) {
-    const child = start({ SLOW: "0.2" });
-    const before = new Set(committed);
-    const reported = (): number => {
-      // A restarted process may report checkpoints again that its predecessor had reported but not yet applied on disk.
-      for (const checkpoint of checkpointsOf(child.lines().join("\n"))) committed.add(checkpoint);
-      return committed.size - before.size;
-    };
-    await child.until(() => reported() >= more);
-    const killed = await child.kill();
-    reported();
-    expect(killed.signal).toBe("SIGKILL");
-    expect(receiptsOf(killed.stdout)).toEqual([]);
-    expect(killed.stderr).toBe("");
+test("after three kills by hand it resumes, and charges no order twice", async () => {
+  const seen = new Set<string>();
+  for (let kills = 0; kills < 3; kills += 1) {
+    const child = start([], { SLOW: "0.2" });
+    await child.until(() => receiptsIn(child.lines()).some((line) => !seen.has(line)));
+    // This also waits for the worker, which shares the stream of errors.
+    expect((await child.kill()).signal).toBe("SIGKILL");
+    for (const line of receiptsIn(child.lines())) seen.add(line);
+    if (seen.size === ORDER_IDS.length) break;
   }
+  const last = await outputOf(start());
+  expect(last).toEqual(expect.arrayContaining([...seen, SUMMARY]));
+  expect(await chargedOrders()).toEqual(ORDER_IDS);
+});
 
-  const last = await start().ended;
-  expect({ code: last.code, stderr: last.stderr }).toEqual({ code: 0, stderr: "" });
-  expect(last.stdout).toContain("0 orders started, 20 found");
-  expect(receiptsOf(last.stdout).map((line) => line.slice(0, 4))).toEqual(orderIds);
-  expect(await chargedOrders()).toEqual(orderIds);
-  // Committed steps are not repeated; only checkpoints that were not yet applied on disk are reported again.
-  const again = checkpointsOf(last.stdout);
-  expect(new Set([...committed, ...again]).size).toBe(CHECKPOINTS);
-  expect(again.length).toBeLessThan(CHECKPOINTS);
+test("a second charge in the ledger is reported, and --reset starts afresh", async () => {
+  const charge = { chargeId: "ch_1", orderId: "1001", cents: 8900, idempotencyKey: "another" };
+  await writeFile(join(directory, "ledger.jsonl"), `${JSON.stringify(charge)}\n`);
+  expect(await start().ended).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining("21 charges for 20 orders: 1 charged twice"),
+  });
+  expect((await outputOf(start(["--reset"]))).join()).toMatch(/^20 orders started.*20 found/);
+  expect(await chargedOrders()).toEqual(ORDER_IDS);
+});
 
-  const more = await start().ended;
-  expect(more.code).toBe(0);
-  expect(checkpointsOf(more.stdout)).toEqual([]);
-  expect(receiptsOf(more.stdout)).toEqual(receiptsOf(last.stdout));
+test.each(["SIGINT", "SIGTERM", "SIGKILL"] as const)(
+  "--stay serves the dashboard until %s",
+  async (signal) => {
+    const child = start(["--stay"]);
+    const [, url = ""] = (await child.line("Dashboard")).split(" ");
+    expect(child.lines()).toContain(SUMMARY);
+    expect((await fetch(url)).status).toBe(200);
+    expect(await child.kill(signal)).toMatchObject({
+      code: signal === "SIGKILL" ? null : 0,
+      stderr: "",
+    });
+    await expect(fetch(url)).rejects.toThrow("fetch failed");
+  },
+);
+
+test("an edited file runs its good orders, and names the others", async () => {
+  const copy = temporaryDirectory();
+  for (const name of ["start.ts", "01-order.ts", "order-file.ts", "payment-ledger.ts"])
+    await cp(join(root, "examples", name), join(copy, name));
+  await writeFile(join(copy, "package.json"), '{ "type": "module" }');
+  await mkdir(join(copy, "node_modules"));
+  await symlink(root, join(copy, "node_modules/raftwork"));
+  const run = async (...lines: string[]): Promise<string[]> => {
+    await writeFile(join(copy, "orders.jsonl"), lines.join("\n"));
+    return outputOf(start([], {}, join(copy, "start.ts")));
+  };
+  const order = (id: string, cents: number): string =>
+    JSON.stringify({ id, customer: "c-1", sku: "lamp\u001b[2J", quantity: 1, cents });
+
+  const first = await run(order("1001", 100), "", "{", order("1002", 200));
+  expect(first.filter((line) => line.startsWith("Skipped"))).toEqual([
+    "Skipped line 3 of orders.jsonl: not valid JSON",
+  ]);
+  expect(first.join()).not.toContain("\u001b");
+  expect(await run(order("1001", 101), order("1003", 300))).toContain(
+    "Skipped order 1001: it has changed since its start. Use --reset.",
+  );
+  expect(await chargedOrders()).toEqual(["1001", "1002", "1003"]);
 });
