@@ -114,6 +114,7 @@ test("the end of the gate's output has the message of each kind of failure", () 
     esac`,
   );
   expect(status).toBe(1);
+  expect(stdout).toMatch(/^1 of \d files, \d tests so far$/m);
   const end = stdout.slice(stdout.indexOf("--- virtual-time"));
   for (const text of [
     "compared.test.js > totals",
