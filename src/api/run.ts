@@ -376,6 +376,7 @@ export interface WorkflowRun<
    * Starts a new run that resumes from a point in this run's history, by default where it failed. Operations that finished before that
    * point are copied and do not run again. Without `from`, neither does a later one that succeeded, and steps that a saga undid run again.
    * Signals and updates received after that point are forwarded. Use it to recover failed runs after fixing the workflow. The new run has the same workflow id unless `workflowId` is set.
+   * Calls of one name must not change places, so use `ctx.map` for a batch (docs/reference/forks.md).
    * @throws {WorkflowAlreadyStartedError} if the workflow id has a run that has not ended.
    * @throws {ForkRefusedError} if a child was open at that point, more than 10,000 events precede it, or it is unclear what was undone.
    * @throws {InvalidArgumentError} if the history has no such point.

@@ -109,6 +109,29 @@ function order(story: Story, onFailure?: StepOptions): (ctx: WorkflowContext) =>
 }
 
 describeModes(MODES, (mode, test) => {
+  for (const { remedy, end, paid } of [
+    { remedy: "a map", end: /^completed/, paid: PEOPLE },
+    { remedy: "the item in the name", end: /^NonDeterminismError/, paid: PEOPLE.slice(1) },
+  ]) {
+    test(`with ${remedy}, an item that threw before its first call makes a fork pay no other twice`, async () => {
+      const story = new Story("ada's record");
+      const pay = async (ctx: WorkflowContext, person: string, name: string): Promise<void> => {
+        if (story.broken.has(`${person}'s record`)) throw new Error("invalid record");
+        await ctx.step(name, story.act(`pay ${person}`));
+      };
+      await using _runtime = await story.fail(mode, async (ctx) => {
+        if (remedy !== "a map") return each((person) => pay(ctx, person, `pay ${person}`));
+        const errors: unknown[] = [];
+        await ctx.map("people", PEOPLE, (item, person) =>
+          pay(item, person, "pay").catch((error: unknown) => errors.push(error)),
+        );
+        if (errors.length > 0) throw new AggregateError(errors, "some were not paid");
+      });
+      expect(await story.repair()).toMatch(end);
+      expect(story.text.split(", ").sort()).toEqual(paid.map((person) => `pay ${person}`));
+    });
+  }
+
   test("fork: is blocked before a repaired item takes the payment of the next", async () => {
     const story = new Story("check ada");
     await using runtime = await story.fail(mode, payroll(story));
