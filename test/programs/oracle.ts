@@ -565,7 +565,7 @@ class Facts {
     return (
       runName(first.run) !== runName(second.run) &&
       (this.excuses("a child started over", this.#startsOver(first, second)) ||
-        this.excuses("the user chose to repeat", this.#mayRepeat(first)))
+        this.excuses("the user chose to repeat", this.#mayRepeat(first, second.run)))
     );
   }
 
@@ -589,12 +589,20 @@ class Facts {
 
   /** A fork does not have the result because of "repeat", so its saga does not have the compensation. */
   isDropped({ by }: Effect, fork: EndedRun): boolean {
-    return fork !== this.run(by.run) && this.#mayRepeat(by);
+    return fork !== this.run(by.run) && this.#mayRepeat(by, fork);
   }
 
   /** "repeat" was said for a step after an error. If the function throws an error of its own, marked steps right before that count too. */
-  #mayRepeat({ site, run }: Attempt): boolean {
+  #mayRepeat({ site, run }: Attempt, fork: RunRef): boolean {
     if (!site.repeatedBy || site.isAfterError) return Boolean(site.repeatedBy);
+    // The run that threw may be a fork between the two, which has copied the step.
+    const between = this.forksOf(this.run(run)).filter(
+      (one) => one.runNumber < fork.runNumber && this.receipt(one, site.path) !== undefined,
+    );
+    return [run, ...between].some((one) => this.#throwsRightAfter(site, one));
+  }
+
+  #throwsRightAfter(site: Attempt["site"], run: RunRef): boolean {
     const { status, history } = this.run(run);
     const calls = [...this.ledger.notesOf(run).calls.values()];
     const later = calls

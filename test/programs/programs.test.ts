@@ -66,6 +66,7 @@ for (const [seed, name] of [
   [793_351, "a fork that cannot resume a child, because its source dropped it, is refused"],
   [794_492, "a fork warns of a kept step that it does not undo, even in a saga named undo"],
   [802_361, "the fork of a blocked fork owes the compensation that neither has retried"],
+  [1_101_604, "a step that says repeat runs again if a fork has copied it and then thrown"],
 ] as const) {
   slowTest(`${name} (--seed ${seed})`, async () => {
     expect((await outcomeOf(seed)).violations).toEqual([]);
