@@ -7,8 +7,8 @@
  * 3. A Resume, if any were copied. It ends a copied pause, and attempts and timeouts of pending operations count from there.
  * 4. The *kept* events: messages and outcomes from after the fork point that the plan has chosen, so that they are not lost or repeated.
  *
- * A queued fork stops after the copied events until it is admitted. Forks are frozen: a new corner case is refused, not
- * handled (docs/internals/adr/0012-forks-are-frozen.md).
+ * A queued fork stops after the copied events until it is admitted. Forks are frozen: they get no more heuristics
+ * (docs/internals/adr/0012-forks-are-frozen.md).
  *
  * The fork also takes over the request ids of its messages, which deduplicate repeats, and its share of what the source *owes*: failed
  * compensations, steps given up with an unknown outcome, and unhandled messages (owed.ts). A request id is *freed* if its run ended without
@@ -187,6 +187,7 @@ class Fork {
     const waiting = new Map<string, StepAttemptFailed[]>();
     const answered = answeredUpdates([...copied, ...kept]);
     const record = (event: Entry): void => {
+      if (this.#recordRenamed(run, event, answered.has(event))) return;
       const { command } = event;
       recordEvent(run, answered.has(event) ? event : this.#takeOver(run, event), changes);
       this.#derive(run, event, waiting);
@@ -353,6 +354,32 @@ class Fork {
     this.#inheritId(run, command.requestId);
     const { machineTime: sentAt } = decodeHistoryRecord(event.record);
     return entryOf({ ...command, requestId }, sentAt);
+  }
+
+  /**
+   * Records an update that the source has handled under a derived id, or its answer. Returns false for any other event.
+   *
+   * The fork derives its own id from the caller's, so that one `mixed` leads from each to the other however long the chain of forks is.
+   */
+  #recordRenamed(run: MachineRun, event: Entry, isAnswered: boolean): boolean {
+    const { command, commandBytes } = event;
+    const changes = this.#changes;
+    const { workflowId, runNumber } = run;
+    if (command.type !== "Update" && command.type !== "UpdateCompleted") return false;
+    if (!this.#command.isCorrected || this.#source.workflowId !== workflowId) return false;
+    const callersId = mixed(command.requestId, this.#source.runId);
+    const known = readValue(changes, requestKey(workflowId, callersId), decodeRequestRecord);
+    if (known?.heldBy === undefined) return false;
+
+    const requestId = mixed(callersId, run.runId);
+    const { machineTime } = decodeHistoryRecord(event.record);
+    recordEvent(run, { ...entryOf({ ...command, requestId }, machineTime), commandBytes }, changes);
+    if (isAnswered) return true;
+    const answerSeq = command.type === "UpdateCompleted" ? run.lastSeq : undefined;
+    const own = { ...known, runNumber, answerSeq, heldBy: undefined };
+    retainRequest({ workflowId, requestId }, own, changes);
+    this.#inheritId(run, callersId);
+    return true;
   }
 
   /**

@@ -63,6 +63,44 @@ function styled(style: (typeof STYLES)[number], pay: Pay): Pay {
 const STYLES = ["uses the outer ctx", "returns", "uses the outer ctx and returns"] as const;
 
 describeModes(MODES, (mode, test) => {
+  for (const { later, repairs } of [
+    { later: "copy its answer", repairs: [true, true, true] },
+    { later: "handle it again", repairs: [false, false, true] },
+    { later: "do both", repairs: [false, true, true] },
+  ]) {
+    test(`an update's id outlives its run and its first fork, if later forks ${later}`, async () => {
+      let isFixed = false;
+      const debits = new Set<string>();
+      const workflow = defineWorkflow({ name: "account", version: 1 }, async (ctx) => {
+        ctx.onUpdate("pay", {
+          handle: (scoped) =>
+            scoped.step("debit", ({ idempotencyKey }) => debits.add(idempotencyKey).size),
+        });
+        const open = (): void => {
+          if (!isFixed) throw new Error("down");
+        };
+        await ctx.step("open", open, ONCE).finally(() => ctx.sleep("2m"));
+        await ctx.waitForSignal("close");
+      });
+      await using runtime = await openIn(mode, [workflow]);
+      const run = runtime.getRun("a");
+      await runtime.startWorkflow("account", undefined, { workflowId: "a" });
+      await runtime.sleep("1m");
+      expect(await outcome(runtime, 30)).toBe(1);
+      for (const repair of repairs) {
+        await runtime.sleep("3m");
+        await run.terminate();
+        isFixed = repair;
+        await run.fork();
+      }
+      for (const runNumber of [2, 1, 3]) {
+        await runtime.getRun("a", { runNumber }).delete();
+        expect(await outcome(runtime, 30)).toBe(1);
+      }
+      expect(debits.size).toBe(1);
+    });
+  }
+
   test("an update that has succeeded survives forks that are cancelled in their queue", async () => {
     let isFixed = false;
     const queue = defineQueue({ name: "accounts", concurrency: 1 });

@@ -18,8 +18,8 @@
  *     4 RunFail                            blocked: pay#0 now means the first person, but its result is the second's
  *
  * Invariant: without `from`, a fork repeats no effect that still stands, and relies on none that a compensation has undone. Where the
- * history cannot tell them apart, or its path is known to be unsafe (fork-path.ts), the fork is refused. Forks are frozen: a new corner
- * case is refused too, not handled (docs/internals/adr/0012-forks-are-frozen.md).
+ * history cannot tell them apart, or its path is known to be unsafe (fork-path.ts), the fork is refused. Calls of one name that change
+ * places are the exception, and get no more heuristics (docs/internals/adr/0012-forks-are-frozen.md).
  */
 
 import type { ForkRequest } from "../../api/service.ts";
