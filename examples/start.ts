@@ -8,7 +8,6 @@
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";
-import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 
 const flags = process.argv.slice(2);
@@ -33,7 +32,7 @@ async function runWorker(args: string[], { kill }: { kill: boolean }): Promise<s
     process.on(signal, () => worker.kill(signal));
 
   let ordersUntilKill = Infinity;
-  for await (const line of createInterface(worker.stdout as Readable)) {
+  for await (const line of linesOf(worker.stdout as Readable)) {
     if (!printed.has(line)) console.log(line);
     printed.add(line);
     const started = Number(/^(\d+) orders started/.exec(line)?.[1]);
@@ -43,4 +42,13 @@ async function runWorker(args: string[], { kill }: { kill: boolean }): Promise<s
   await closed;
   process.exitCode = worker.exitCode ?? 1;
   return worker.signalCode;
+}
+
+async function* linesOf(stream: Readable): AsyncGenerator<string> {
+  let rest = "";
+  for await (const chunk of stream.setEncoding("utf8")) {
+    const lines = `${rest}${chunk}`.split("\n");
+    rest = lines.pop() ?? "";
+    yield* lines;
+  }
 }
