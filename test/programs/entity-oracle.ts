@@ -142,13 +142,13 @@ class EntityOracle {
     const { id } = sent;
     const holders = rest.runs.filter((one) => indexIn(one, id) >= 0);
     // A fork has the event of a cancelled update, but drops it.
-    // If a fork was cancelled, the sender may have left with the end of the run before it.
+    // The sender may have seen only the end of a run: that before a cancelled fork, or the cancelled one after a crash.
     const isCancelled =
       sent.errors.has("ERR_CANCELLED") ||
       (sent.send.type === "update" &&
         sent.errors.has("ERR_RUN_ENDED") &&
         sent.bookings.size > 0 &&
-        holders.some((one) => one.forkedFrom !== null && one.status === "cancelled"));
+        holders.some((one) => one.status === "cancelled"));
     const isDropped = isCancelled && (holders.at(-1)?.forkedFrom ?? null) !== null;
     const run =
       (isDropped ? holders.findLast((one) => hasCutShort(one, id)) : undefined) ?? holders.at(-1);

@@ -14,6 +14,7 @@ export const NEIGHBOUR = "neighbour";
 
 type Runtime = TestRuntime | TestCluster;
 
+const DEBOUNCE_MS = 2000;
 const SEAT = { workflowId: `${NEIGHBOUR}/seat` };
 
 /** Ends after the time that it is given, and is deleted soon after. */
@@ -38,15 +39,18 @@ export class Neighbours {
   readonly #times = new Map<string, number>();
   readonly #started = new Set<string>();
   #schedule: Schedule | null = null;
-  /** The input of the last debounced start, until a run has had it. */
-  #unseen: number | null = null;
+  /** The last input that a debounced run must have taken, and later ones that it may have. */
+  #lastInputs: number[] = [];
+  readonly #priced = new Set<number>();
+  /** The earliest time at which that run starts. */
+  #dueAtMs = 0;
 
   constructor(world: World) {
     this.#world = world;
     const priced = [1, 2].map((version) =>
       defineWorkflow({ name: "priced", version, queue: ONE_SLOT }, async (ctx, input: number) =>
         ctx.step("price", () => {
-          if (this.#unseen === input) this.#unseen = null;
+          this.#priced.add(input);
           if (input % 10 !== version)
             world.ledger.violated("an input keeps its version", `${version} got ${input}`);
         }),
@@ -83,8 +87,8 @@ export class Neighbours {
   /** Called when all runs have ended. */
   async check(runtime: Runtime): Promise<void> {
     const { ledger } = this.#world;
-    if (this.#unseen !== null)
-      ledger.violated("the last debounced input runs", `${this.#unseen} did not`);
+    if (this.#lastInputs.length > 0 && !this.#lastInputs.some((input) => this.#priced.has(input)))
+      ledger.violated("the last debounced input runs", `${this.#lastInputs.join(" or ")} did not`);
     if (!this.#started.has("reuse")) return;
     await runtime
       .getRun(`${NEIGHBOUR}/booking`)
@@ -94,13 +98,15 @@ export class Neighbours {
 
   async #debounce(runtime: Runtime, version: number): Promise<void> {
     const input = this.#world.ledger.write(`debounced start of version ${version}`) * 10 + version;
-    const options = { workflowId: `${NEIGHBOUR}/priced`, debounce: { wait: 2000 } };
-    const before = this.#unseen;
-    this.#unseen = input;
+    const options = { workflowId: `${NEIGHBOUR}/priced`, debounce: { wait: DEBOUNCE_MS } };
+    const calledAtMs = runtime.now();
     const priced = this.workflows[version - 1] as WorkflowDefinition<number, void>;
     const { started } = await runtime.startWorkflow(priced, input, options);
-    // A run that has started takes no more input.
-    if (!started && before === null) this.#unseen = null;
+    // A run that has started takes no more input, even before its step has run.
+    if (started || runtime.now() < this.#dueAtMs) {
+      this.#lastInputs = [input];
+      this.#dueAtMs = calledAtMs + DEBOUNCE_MS;
+    } else this.#lastInputs.push(input);
   }
 
   #ticked(key: string, time: number): void {
