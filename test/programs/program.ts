@@ -194,7 +194,7 @@ export interface Program {
   readonly hasOwnType?: true;
   /** The steps of its workflows park when they run out of attempts (parking.ts). */
   readonly parks?: true;
-  /** Each step and scope has its path in the ledger as its name. No seed draws this (shared-names.ts). */
+  /** Each step, scope and child has its path in the ledger as its name. No seed draws this (shared-names.ts). */
   readonly hasOwnNames?: true;
   readonly root: Workflow | Graph | RegisteredGraph;
   readonly actions: readonly Action[];

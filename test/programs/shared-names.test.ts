@@ -44,6 +44,7 @@ for (const [seed, name] of [
   [790_319, "a marker reorders parallel steps"],
   [970_024, "a loop catches the cancellation of each item"],
   [790_510, "parallel branches catch a cancellation"],
+  [1_200_938, "parallel branches start children of one workflow"],
 ] as const) {
   slowTest(`with a name for each call, a fork is right if ${name} (seed ${seed})`, async () => {
     expect(await violationsOf({ ...(programOf(seed) as Tree), hasOwnNames: true }, 1)).toEqual([]);
