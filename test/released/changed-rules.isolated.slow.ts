@@ -18,13 +18,13 @@ vi.mock("../../src/model/base/replay-rules.ts", async (importOriginal) => {
 });
 
 /** By version of the rules. */
-const COMMITS = ["2742880", "eb20337d", "19fd193e", "89263839"];
+const COMMITS = ["2742880", "eb20337d", "19fd193e", "89263839", "8cdeda75"];
 
 /**
  * The rules that act in the replay of a workflow or a graph; docs/internals/releases.md lists the others. Each has the seed of a program that
  * notices it in the version before its own, and in its own. The search starts there. Null: no history of that version can notice it.
  */
-const SEEDS: Partial<Record<keyof ReplayRules, readonly [number | null, number]>> = {
+const SEEDS: Partial<Record<keyof ReplayRules, readonly [number | null, number | null]>> = {
   tracksListeners: [296, 952],
   encodesResultLast: [263, 1069],
   timeoutHasNoCause: [300, 1090],
@@ -46,6 +46,11 @@ const SEEDS: Partial<Record<keyof ReplayRules, readonly [number | null, number]>
   acceptsLongDurations: [2029, 2029],
   keepsRetriedKeys: [2025, 2025],
   defersPausedRetries: [2019, 2019],
+  undoesSagasOnContinue: [4070, 4070],
+  recordsSizeRefusals: [4001, 4001],
+  keepsRetriedWork: [4066, 4066],
+  // The history of a fork that this rule has blocked does not replay.
+  checksMovedCalls: [4016, null],
 };
 
 const PROGRAMS = COMMITS.map((commit) =>

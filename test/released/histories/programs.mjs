@@ -268,13 +268,109 @@ function registeredProgram() {
   return below(2) === 0 ? withDeadLetters(root) : { root, actions: actions() };
 }
 
+/** A saga that has lost a race is still open when its run continues as new. */
+function sagaAtContinuation() {
+  const charge = step({ ms: 10, undo: "compensate", undoMs: 200, undoFails: maybe(15, "always") });
+  const saga = { type: "saga", body: [charge, leaf(true), sleep(2000)] };
+  const program = startingWith({ type: "race", body: [saga, sleep(150)] }, [], { continues: true });
+  program.root.body.pop();
+  return program;
+}
+
+/** A flow node fails after its child has completed, and is retried. */
+function retriedFlow() {
+  const child = { type: "child", body: [step()] };
+  const failing = step({ fails: oneOf("once", "once", "always"), hangsUp: maybe(50, true) });
+  const flow = { type: "flow", body: [child, ...list(0, 1, step), failing] };
+  const retry = () => ({
+    type: "retryNode",
+    afterMs: 1500,
+    children: maybe(40, "resume", "restart"),
+  });
+  const root = { type: "graph", deadLetters: true, next: [flow, graphNode(0)] };
+  return { root, actions: [retry(), retry(), act("discardNode"), ...actions()] };
+}
+
+/** Programs for the places where replay rules 4 differ from rules 3. */
+function rules4Program() {
+  const tooLarge = () =>
+    caught({ type: "continueTooLarge", isLimitLow: maybe(50, true) }, [step()]);
+  const sharedScopes = () => ({
+    type: "sharedScopes",
+    body: [step({ fails: "untilFork" })],
+    cleanUp: [step({ afterFailure: maybe(70, "repeat") })],
+    later: [step()],
+  });
+  return weighted(
+    [3, sagaAtContinuation],
+    [3, retriedFlow],
+    [2, () => startingWith(tooLarge(), [])],
+    [1, () => startingWith(sharedScopes(), [{ type: "fork" }])],
+  );
+}
+
+/** Returns the steps of a program. */
+function stepsOf({ root }) {
+  return flatten(root).filter(({ type }) => type === "step");
+}
+
+/** Steps park, and are retried, completed, failed or given up. */
+function withParkedSteps() {
+  const failing = step({ fails: oneOf("once", "untilFork", "always"), undo: "compensate" });
+  const beside = { type: oneOf("all", "all", "race", "sequence"), body: [failing, block(1, true)] };
+  const saga = { type: "saga", body: [step({ undo: "compensate" }), beside, leaf(true)] };
+  const first = oneOf(beside, saga, saga, caught({ type: "scope", timeoutMs: 1200, body: [saga] }));
+  const decide = () => ({ type: oneOf("retry", "completeStep", "failStep"), afterMs: 900 });
+  const giveUp = () => ({ type: oneOf("cancel", "terminate", "crash"), afterMs: 900 });
+  const program = startingWith(
+    first,
+    list(1, 3, () => weighted([3, decide], [1, giveUp])),
+  );
+  for (const one of stepsOf(program)) Object.assign(one, { parks: true, hangsUp: maybe(40, true) });
+  return program;
+}
+
+/** Parallel branches append to a list and replace it. */
+function withAppends() {
+  const change = () =>
+    weighted(
+      [6, () => ({ type: "append", items: maybe(40, "none", "several", "several") })],
+      [1, () => caught({ type: "append", items: "refused" })],
+      [2, () => ({ type: oneOf("replace", "reverse") })],
+      [3, leaf],
+    );
+  const branch = () => ({ type: oneOf("sequence", "sequence", "all"), body: list(2, 3, change) });
+  const body = [{ type: oneOf("all", "race"), body: list(2, 3, branch) }, branch()];
+  return startingWith({ type: "list", body }, []);
+}
+
+/** Steps wait for the limits of their queue keys. */
+function withKeyedSteps() {
+  const program = startingWith({ type: "all", body: [...list(2, 4, step), block(2)] }, []);
+  for (const one of stepsOf(program)) one.queueKey = oneOf("tea", "tea", "books");
+  return program;
+}
+
+/** Programs for the calls that came with command level 6. */
+function level6Program() {
+  return weighted([3, withParkedSteps], [2, withAppends], [1, withKeyedSteps]);
+}
+
 /**
  * Returns the program of a seed. Each part of its root has a unique `name`. From seed 1001 on, a workflow starts with a rare situation; from
- * 2001 on, programs are about replay rules 3; from 3001 on, they are graphs of registered nodes.
+ * 2001 on, programs are about replay rules 3; from 3001 on, they are graphs of registered nodes; from 4001 on, they are about replay
+ * rules 4; from 5001 on, they have parked steps, appends and keyed steps.
  */
 export function programOf(seed) {
   state = Math.imul(seed, 0x9e3779b1);
-  const draw = [generalProgram, generalProgram, rules3Program, registeredProgram];
+  const draw = [
+    generalProgram,
+    generalProgram,
+    rules3Program,
+    registeredProgram,
+    rules4Program,
+    level6Program,
+  ];
   const program = draw[Math.floor((seed - 1) / 1000)](seed);
   for (const [at, part] of flatten(program.root).entries()) part.name = `${part.type}${at}`;
   return JSON.parse(JSON.stringify(program));

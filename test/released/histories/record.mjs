@@ -38,7 +38,7 @@ class World {
     await this.#call(`undo of ${path}/${name}`, { ms, fails, ignoresAbort }, step);
   }
 
-  async #call(site, { ms, fails, ignoresAbort }, { abortSignal }) {
+  async #call(site, { ms, fails, ignoresAbort, hangsUp }, { abortSignal }) {
     const isFailing = { once: !this.#called.has(site), untilFork: !this.hasForked, always: true };
     this.#called.add(site);
     this.onCall();
@@ -49,7 +49,7 @@ class World {
       });
     }
     this.onCall();
-    if (isFailing[fails]) throw new Error("failed");
+    if (isFailing[fails]) throw new Error(hangsUp ? "socket hang up" : "failed");
     return ++this.#calls;
   }
 }
@@ -74,6 +74,7 @@ class Driver {
       stepGrace: 0,
       callTimeout: "1m",
       ...(JSON.stringify(root).includes('"long"') && { historyEventsMax: HISTORY_EVENTS_MAX }),
+      ...(JSON.stringify(root).includes('"isLimitLow"') && { payloadBytesMax: 8192 }),
     });
     this.#runtime = world.runtime = runtime;
     const options = { workflowId: "main", startDelay: startDelayMs, runTimeout: runTimeoutMs };
@@ -112,7 +113,7 @@ class Driver {
     if (afterMs) await this.#runtime.sleep(afterMs);
   }
 
-  async #act({ type, times = 1, downMs: downtime, resumes }) {
+  async #act({ type, times = 1, downMs: downtime, resumes, children }) {
     const root = this.#root;
     if (["cancel", "terminate", "pause", "resume"].includes(type)) await root[type]();
     else if (type === "crash") await this.#runtime.restart(downtime && { downtime });
@@ -126,7 +127,14 @@ class Driver {
       const { status, deadLetters } = await this.#runtime.graph.getRun("main").getStatus();
       // The run may end meanwhile.
       const ids = status === "running" ? deadLetters.map(({ id }) => id) : [];
-      await Promise.allSettled(ids.map((id) => root.signal(type, id)));
+      await Promise.allSettled(
+        ids.map((id) => root.signal(type, children ? { id, children } : id)),
+      );
+    } else if (["retry", "completeStep", "failStep"].includes(type)) {
+      const { key } = (await root.describe()).pendingOperations.find(({ parked }) => parked) ?? {};
+      const args = { retry: [{ step: key }], completeStep: [key, "by operator"], failStep: [key] };
+      // The run may give the step up meanwhile.
+      if (key !== undefined) await Promise.allSettled([root[type](...args[type])]);
     } else {
       const send = () => root[type === "withdraw" ? "update" : "signal"](type, ++this.#messages);
       // The run may have ended, or refuse the message.
@@ -166,6 +174,7 @@ const LACKING = {
   },
   eb20337d: { options: ["exclusive", "resumes"] },
   "19fd193e": { options: ["continuesLate", "afterFailure"], types: { isPatched: "patch" } },
+  89263839: { options: ["isLimitLow", "children"] },
 };
 
 function supported(program) {

@@ -11,6 +11,10 @@ export const HISTORY_EVENTS_MAX = 300;
 const WITHDRAWAL = 60;
 /** More than the lowest limit of a value, so that a graph has the size of its state checked. */
 const LARGE = "x".repeat(1100);
+/** More than the default limit of a value. */
+const TOO_LARGE = LARGE.repeat(1000);
+/** The limits of the steps with a `queueKey`. */
+const PER_KEY = { concurrency: 1, rate: { limit: 2, per: 1000 } };
 
 /** Leaves out the messages of the package's own errors, which may be reworded. */
 function describe(error) {
@@ -193,6 +197,16 @@ export class Workflows {
         return this.#serve(block, frame);
       case "isPatched":
         return this.#isPatched(block, frame);
+      case "list":
+        return this.#list(block, frame);
+      case "append":
+      case "replace":
+      case "reverse":
+        return this.#changeList(block, frame);
+      case "continueTooLarge":
+        return this.#continueTooLarge(block, frame);
+      case "sharedScopes":
+        return this.#sharedScopes(block, frame);
       case "try":
         return this.#try(block, frame);
       case "patch":
@@ -210,11 +224,13 @@ export class Workflows {
     }
   }
 
-  #stepOptions({ atMostOnce, retries, timeoutMs, queued }) {
+  #stepOptions({ atMostOnce, retries, timeoutMs, queued, parks, queueKey }) {
     const retry = { maximumAttempts: retries ? 3 : 1, initialInterval: 100 };
+    if (parks) retry.whenExhausted = "park";
     return {
       ...(atMostOnce ? { semantics: "atMostOnce" } : { retry }),
       ...(queued && { queue: this.#queue }),
+      ...(queueKey && { queue: { name: "by key", concurrency: 2, perKey: PER_KEY }, queueKey }),
       timeout: timeoutMs,
     };
   }
@@ -225,7 +241,7 @@ export class Workflows {
     const undo = (step) => this.#world.undo(block, path, step);
     if (isInSaga && block.undo === "compensate") options.compensate = (_result, step) => undo(step);
     if (isInSaga && block.undo === "addCompensation") {
-      const repeatable = this.#stepOptions({ ...block, atMostOnce: false });
+      const repeatable = this.#stepOptions({ ...block, atMostOnce: false, parks: false });
       ctx.addCompensation(`undo ${block.name}`, undo, repeatable);
     }
     return ctx.step(block.name, (step) => this.#world.perform(block, path, step), options);
@@ -236,6 +252,46 @@ export class Workflows {
     const fail = () => Promise.reject(new Error(name));
     await ctx.replicatedVar(name, fail, { retry: { maximumAttempts: 1 } }).catch(() => {});
     return (await ctx.replicatedVar(name, 1)).value;
+  }
+
+  /** Declares a list for the blocks inside. */
+  async #list({ name, body }, frame) {
+    const list = await frame.ctx.replicatedVar(name, ["first"]);
+    await this.#sequence(body, { ...frame, list });
+    return list.value;
+  }
+
+  /** Notes the list right after the call, and returns it after the commit. */
+  async #changeList({ type, name, items }, frame) {
+    const { list } = frame;
+    const added = { none: [], several: [name, [1], new Date(5)], refused: [() => {}] };
+    const changed = {
+      append: () => list.append(...(added[items] ?? [name])),
+      replace: () => list.set([name]),
+      reverse: () => list.update((all) => all.toReversed()),
+    }[type]();
+    this.#note(frame, JSON.stringify(list.value));
+    await changed;
+    return list.value;
+  }
+
+  /** With `isLimitLow`, the input is too large only for the node that recorded the history. */
+  async #continueTooLarge({ isLimitLow }, { ctx }) {
+    return ctx.continueAsNew({ round: 2, text: isLimitLow ? LARGE.repeat(10) : TOO_LARGE });
+  }
+
+  /** The error handling and the work after it have scopes of one name, so a fork without the error shifts their keys. */
+  async #sharedScopes({ name, body, cleanUp, later }, frame) {
+    const scope = (blocks) =>
+      frame.ctx.scope(name, (ctx) => this.#sequence(blocks, { ...frame, ctx }));
+    try {
+      await this.#sequence(body, frame);
+    } catch (error) {
+      await scope(cleanUp);
+      throw error;
+    } finally {
+      await scope(later);
+    }
   }
 
   #combine({ type, body, direct }, frame) {
