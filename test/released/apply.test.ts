@@ -22,8 +22,8 @@ const { applyEntry } = (await import(new URL("apply-entry.mjs", import.meta.url)
   applyEntry: (machine: Machine, rows: Map<string, Uint8Array>, entry: Entry) => Applied;
 };
 
-/** The log of the newest release has the scenarios of all. */
-const COMMITS = IS_SLOW ? RELEASES : RELEASES.slice(-1);
+/** A log has the scenarios of all earlier releases too. The later logs are too long for the quick suite. */
+const COMMITS = IS_SLOW ? RELEASES : ["89263839"];
 
 test.each(COMMITS)("the log of %s gives the results and rows that it gave there", (commit) => {
   const log = recorded(commit, "log.json.gz") as Entry[];

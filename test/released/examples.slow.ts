@@ -76,15 +76,24 @@ const FOURTH_EXAMPLES: readonly Example[] = [
   { name: "33-on-failure", prints: "released declined (failed): the card was declined" },
 ];
 
+const FIFTH_EXAMPLES: readonly Example[] = [
+  ...FOURTH_EXAMPLES,
+  { name: "35-mistakes", prints: 'blocked: Workflow "invoice" calls crypto.randomUUID()' },
+  { name: "36-stalled-work", prints: "waits for: label\nwith the label: done" },
+];
+
 const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   "2742880": FIRST_EXAMPLES,
   "39a055e": SECOND_EXAMPLES,
   eb20337d: THIRD_EXAMPLES,
   "19fd193e": FOURTH_EXAMPLES,
-  "89263839": [
-    ...FOURTH_EXAMPLES,
-    { name: "35-mistakes", prints: 'blocked: Workflow "invoice" calls crypto.randomUUID()' },
-    { name: "36-stalled-work", prints: "waits for: label\nwith the label: done" },
+  "89263839": FIFTH_EXAMPLES,
+  "8cdeda75": [
+    ...FIFTH_EXAMPLES,
+    { name: "37-deployments", prints: "the report since 2030-01-31 came in attempt 14" },
+    { name: "38-safe-logs", prints: "declined: insufficient funds" },
+    { name: "39-parked-steps", prints: "the payroll needs attention: parked" },
+    { name: "40-customer-limits", prints: "books: 12 translated, at most 2 at a time" },
   ],
 };
 

@@ -142,7 +142,7 @@ const ledger = defineWorkflow({ name: "ledger", version: 1 }, async (ctx) => {
   await ctx.waitForSignal("close");
 });
 
-/** Runs out of attempts until the bank's file exists. Releases refuse "park". */
+/** Runs out of attempts until the bank's file exists. Releases before 8cdeda75 refuse "park". */
 const bill = defineWorkflow({ name: "bill", version: 1 }, async (ctx) => {
   const charge = (step) => {
     effect(ctx, "charge")(step);
@@ -154,7 +154,28 @@ const bill = defineWorkflow({ name: "bill", version: 1 }, async (ctx) => {
   });
 });
 
-/** Releases have no `append`. */
+/** Parks until the bank's file exists. Needs 8cdeda75. */
+const invoice = defineWorkflow({ name: "invoice", version: 1 }, async (ctx) => {
+  const charge = (step) => {
+    effect(ctx, "charge")(step);
+    if (!existsSync(`${executions}.bank`)) throw new Error("the bank is down");
+    return "charged";
+  };
+  return ctx.saga("invoice", async (saga) => {
+    await saga.step("reserve", effect(ctx, "reserve"), {
+      compensate: (_result, step) => effect(ctx, "release")(step),
+    });
+    return saga.step("charge", charge, { retry: { maximumAttempts: 1, whenExhausted: "park" } });
+  });
+});
+
+/** Each key may start one step a day. Needs 8cdeda75. */
+const metered = defineWorkflow({ name: "metered", version: 1 }, async (ctx, queueKey) => {
+  const queue = { name: "metered", perKey: { rate: { limit: 1, per: "1d" } } };
+  await ctx.step("call", effect(ctx, "call"), { queue, queueKey });
+});
+
+/** Releases before 8cdeda75 have no `append`. */
 const diary = defineWorkflow({ name: "diary", version: 1 }, async (ctx) => {
   const notes = await ctx.replicatedVar("notes", []);
   ctx.onQuery("notes", () => notes.value);
@@ -220,6 +241,8 @@ const opened = WorkflowRuntime.open({
     ledger,
     checkout,
     bill,
+    invoice,
+    metered,
     diary,
     ...graphs(),
   ],
@@ -294,6 +317,7 @@ const CALLS = {
     for await (const { isAppend } of runtime.getRun(workflowId).history()) if (isAppend) count += 1;
     return count;
   },
+  waitingSteps: async (runtime, queue) => (await runtime.getQueue(queue).describe()).steps?.waiting,
   count: (runtime, filter) => runtime.countRuns(filter),
   broadcast: (runtime) => runtime.broadcastCommand({ command: "sender", timeout: "5m" }),
   info: (runtime) => runtime.cluster.info(),

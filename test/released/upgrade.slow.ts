@@ -3,6 +3,7 @@
  * keeps its rules until the last node is upgraded, and then follows the new ones. Method: three real processes; see
  * `MixedCluster.upgrade` for the order. The test advances by completed transfers, not by time.
  */
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type {
@@ -16,7 +17,7 @@ import type {
 import { expect, test } from "vitest";
 import { COMMAND_LEVEL } from "../../src/model/commands/command-levels.ts";
 import { temporaryDirectory } from "../support/directories.ts";
-import { fullTest, IS_FULL } from "../support/suite.ts";
+import { fullTest, IS_FULL, range } from "../support/suite.ts";
 import { MixedCluster, NODE_IDS } from "./mixed-cluster.ts";
 import { buildRelease, inThisSuite } from "./releases.ts";
 import { Transfers } from "./transfers.ts";
@@ -273,8 +274,78 @@ async function refusalOfBackup(cluster: MixedCluster, commit: string): Promise<s
   );
 }
 
+/** Starts a run, and waits until every node reports its parked step. */
+async function park(cluster: MixedCluster, id: string): Promise<void> {
+  await cluster.callWithRetry("amber", "start", "invoice", id);
+  for (const nodeId of NODE_IDS) {
+    const run = () => cluster.callWithRetry<RunDescription>(nodeId, "run", id, "describe");
+    await expect.poll(async () => (await run()).needsLook, POLL).toBe("parked");
+  }
+}
+
+/** Completes the step that was parked in the round before. The other three stay parked from the first round on. */
+async function useParkedSteps(cluster: MixedCluster, round: number): Promise<void> {
+  const ids = ["retried", "failed", "completed", `invoice-${round}`];
+  await Promise.all(ids.map((id) => park(cluster, id)));
+  if (round === 1) return;
+  const run = (...args: unknown[]) =>
+    cluster.callWithRetry("birch", "run", `invoice-${round - 1}`, ...args);
+  await run("completeStep", "charge", round, { callTimeout: "5m" });
+  expect(await run("waitForCompletion")).toBe(round);
+}
+
+/** Decides the steps that the release has parked. The retry must keep its idempotency key. */
+async function decideParkedSteps(cluster: MixedCluster): Promise<void> {
+  const run = (...args: unknown[]) => cluster.callWithRetry("cedar", "run", ...args);
+  await writeFile(`${cluster.executions}.bank`, "");
+  await run("retried", "retry", { step: "charge", callTimeout: "5m" });
+  await run("failed", "failStep", "charge", { callTimeout: "5m" });
+  await run("completed", "completeStep", "charge", "receipt", { callTimeout: "5m" });
+  const ids = ["retried", "failed", "completed"];
+  expect(await Promise.allSettled(ids.map((id) => run(id, "waitForCompletion")))).toMatchObject([
+    { value: "charged" },
+    { reason: { code: "ERR_WORKFLOW_FAILED" } },
+    { value: "receipt" },
+  ]);
+  expect(await Promise.all(ids.map((id) => cluster.effectsOf(id)))).toEqual([
+    ["reserve", "charge"],
+    ["reserve", "charge", "release"],
+    ["reserve", "charge"],
+  ]);
+}
+
+/** Appends the round to a list. Every node must have the whole list, from appends alone. */
+async function useAppends(cluster: MixedCluster, round: number): Promise<void> {
+  await cluster.callWithRetry("amber", "start", "diary", "diary");
+  const options = { signalId: `${round}` };
+  await cluster.callWithRetry("amber", "run", "diary", "signal", "note", round, options);
+  for (const nodeId of NODE_IDS) {
+    const call = (...args: [string, ...unknown[]]) => cluster.callWithRetry(nodeId, ...args);
+    await expect.poll(() => call("appends", "diary"), POLL).toBe(round);
+    expect(await call("run", "diary", "query", "notes")).toEqual(range(round, 1));
+  }
+}
+
+/** A new key uses up its rate. Its second step must wait under every later leader, like those of the earlier keys. */
+async function useKeyedSteps(cluster: MixedCluster, round: number): Promise<void> {
+  await cluster.callWithRetry("amber", "start", "metered", `first-${round}`, `key-${round}`);
+  await cluster.callWithRetry("amber", "run", `first-${round}`, "waitForCompletion");
+  await cluster.callWithRetry("amber", "start", "metered", `second-${round}`, `key-${round}`);
+  for (const at of range(round, 1)) expect(await cluster.effectsOf(`second-${at}`)).toEqual([]);
+  for (const nodeId of NODE_IDS) {
+    const waiting = () => cluster.callWithRetry(nodeId, "waitingSteps", "metered");
+    await expect.poll(waiting, POLL).toBe(round);
+  }
+}
+
 /** The replay rules that runs get while a node of the release is a member. */
-const RELEASED_RULES: Readonly<Record<string, number>> = { "19fd193e": 2, "89263839": 3 };
+const RELEASED_RULES: Readonly<Record<string, number>> = {
+  "19fd193e": 2,
+  "89263839": 3,
+  "8cdeda75": 4,
+};
+/** Releases without parked steps, appends and keyed steps. */
+const BELOW_LEVEL_6 = ["19fd193e", "89263839"];
 
 test.each(inThisSuite(Object.keys(RELEASED_RULES)))(
   "a cluster of %s upgrades node by node with entities and a graph in flight, and then has the newest rules and level",
@@ -287,10 +358,14 @@ test.each(inThisSuite(Object.keys(RELEASED_RULES)))(
     let uses = await useEntities(cluster, 0);
     await cluster.callWithRetry("amber", "start", "sums", "sums", { initialState: { sum: 0 } });
     await advanceGraph(cluster, parcels);
+    const hasLevel6 = !BELOW_LEVEL_6.includes(commit);
+    const features = hasLevel6 ? [useParkedSteps, useAppends, useKeyedSteps] : [];
+    for (const use of features) await use(cluster, parcels);
 
     await cluster.upgrade(async ({ isMixed }) => {
       parcels += 1;
       uses = await useEntities(cluster, uses);
+      for (const use of features) await use(cluster, parcels);
       await advanceGraph(cluster, parcels);
       await addParcels(cluster, ["order"], parcels);
       await transfers.progress(TRANSFERS);
@@ -303,6 +378,7 @@ test.each(inThisSuite(Object.keys(RELEASED_RULES)))(
     });
 
     await cluster.upgraded();
+    if (hasLevel6) await decideParkedSteps(cluster);
     await expect
       .poll(() => refusalOfBackup(cluster, commit), POLL)
       .toContain(`its command level is ${COMMAND_LEVEL}`);
