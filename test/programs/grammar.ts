@@ -407,7 +407,12 @@ function awaitMarker(program: Program, random: fc.Random): void {
   const sharesNames = blocks.some(
     (one) => "name" in one || "helper" in one || one.type === "loop" || one.type === "each",
   );
-  if (!isParallel || !sharesNames) Object.assign(patch, { awaits: true });
+  // The items of a map count their own calls, but share the variable.
+  const sharesVariable = blocks
+    .filter((one) => one.type === "map")
+    .map(flatten)
+    .some((parts) => parts.includes(patch) && parts.some(({ type }) => type === "assign"));
+  if (!sharesVariable && (!isParallel || !sharesNames)) Object.assign(patch, { awaits: true });
 }
 
 /** Drops the options that were not drawn, and copies the parts that were drawn twice. */

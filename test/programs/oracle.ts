@@ -32,6 +32,7 @@ export type Exemption =
   | "an added compensation of a failed step was taken for that of another"
   | "a fork warned that it had not reached the step"
   | "a child started over"
+  | "an update found no handler"
   | "the user chose to repeat"
   | "a fork was blocked only after a wrong result"
   | "an awaited marker let a sibling get ahead";
@@ -305,6 +306,8 @@ const CHECKS: Readonly<Record<string, Check>> = {
   *"every caller gets an answer"(facts) {
     for (const { id, name, answer } of facts.ledger.messages) {
       if (answer !== null && answer !== "HandlerNotFoundError") continue;
+      const isEarly = answer !== null && facts.isCancelledBeforeHandlers(id);
+      if (facts.excuses("an update found no handler", isEarly)) continue;
       if (!facts.excuses("an awaited marker let a sibling get ahead", facts.isBlockedByAwait()))
         yield `${name} ${id} got ${answer}`;
     }
@@ -335,6 +338,7 @@ const WITHOUT_FORKS: ReadonlySet<Exemption> = new Set([
   "clean-up was cut short",
   "the outcome of a step is unknown",
   "a compensation failed",
+  "an update found no handler",
   "an awaited marker let a sibling get ahead",
 ]);
 
@@ -567,6 +571,14 @@ class Facts {
       (this.excuses("a child started over", this.#startsOver(first, second)) ||
         this.excuses("the user chose to repeat", this.#mayRepeat(first, second.run)))
     );
+  }
+
+  /** The run that began with this update was cancelled before it had its variable, so its function registered no handler. */
+  isCancelledBeforeHandlers(id: number): boolean {
+    return this.ledger.runs.some(({ history }) => {
+      const next = history.find(({ type }) => type === "Cancel" || type === "Checkpoint");
+      return history[1]?.type === "Update" && history[1].value === id && next?.type === "Cancel";
+    });
   }
 
   /** A new `await` lets a sibling that does not wait get ahead, whatever is awaited. That history then diverges, and its run is blocked. */

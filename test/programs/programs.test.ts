@@ -69,6 +69,7 @@ for (const [seed, name] of [
   [1_101_604, "a step that says repeat runs again if a fork has copied it and then thrown"],
   [1_204_728, "a fork drops a cancelled update whose sender saw only the end of the run"],
   [1_207_859, "a debounced run that has started takes no input, even before its step"],
+  [1_217_276, "an update finds no handler in a run that is cancelled before it registers one"],
 ] as const) {
   slowTest(`${name} (--seed ${seed})`, async () => {
     expect((await outcomeOf(seed)).violations).toEqual([]);
