@@ -3,7 +3,7 @@
  * - A message that a fork has copied to another workflow id still names the old id, and they look for its request there.
  * - A second fork may retain an update's request (`heldBy`), and they expect that fork to be the active run.
  * - They list an active source among the ended runs that owe something, and never remove that row.
- * - They leave the id of an answered update with the first fork that handles it again. That stops no node, so no fork waits for this.
+ * - They leave the id of an answered update with the first of several forks. That stops no node, so no fork waits for this.
  *
  * The leader sets `isCorrected` in these commands, whichever node has planned them. That field makes apply handle them correctly, and its
  * command level keeps the command out of the log while such a release is a member.

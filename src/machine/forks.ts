@@ -25,12 +25,14 @@ import {
   type Resume,
   type RunFork,
   type StepAttemptFailed,
+  type UpdateCompleted,
 } from "../model/commands/command.ts";
 import { keyOwnerIn } from "../model/commands/fork-checks.ts";
 import type { HistoryRecord, RequestRecord, WorkflowHead } from "../model/run-record.ts";
 import {
   decodeHistoryRecord,
   decodeRequestRecord,
+  encodeRequestRecord,
   encodeRunRecord,
   isOpenFailure,
   RUN_FLAGS,
@@ -191,7 +193,7 @@ class Fork {
       const { command } = event;
       recordEvent(run, answered.has(event) ? event : this.#takeOver(run, event), changes);
       this.#derive(run, event, waiting);
-      if (command.type === "UpdateCompleted") this.#inheritId(run, command.requestId, run.lastSeq);
+      if (command.type === "UpdateCompleted") this.#inheritId(run, command.requestId, command);
     };
     for (const event of copied) record(event);
     if (copiedThrough > 0) recordEvent(run, this.#resume(run), changes);
@@ -321,21 +323,15 @@ class Fork {
     if (command.type !== "Signal" && command.type !== "Update") return event;
     const move = { from, to: run, isCorrected: this.#command.isCorrected };
     const isSameId = from.workflowId === run.workflowId;
-    const { workflowId, runNumber } = run;
-    const { machineTime } = changes;
-    const retain = (kind: "signal" | "update", requestId: Uint8Array): void => {
-      const request = { machineTime, kind, outcome: "done", runNumber, status: null } as const;
-      forgetRequest({ workflowId, requestId }, changes);
-      retainRequest({ workflowId, requestId }, request, changes);
-    };
-    const key = requestKey(workflowId, command.requestId);
+    const key = requestKey(run.workflowId, command.requestId);
     const known = readValue(changes, key, decodeRequestRecord);
     if (command.type === "Signal") {
       if (!isSameId) return event;
       // If the source never handled this signal, its id was freed. The fork will handle it, so it takes the id again: otherwise the
       // sender's repeat would be handled a second time.
       const mayRetain = command.keepId && this.#command.start.forkedFrom.inherited !== undefined;
-      if (mayRetain && known?.outcome !== "done") retain("signal", command.requestId);
+      if (mayRetain && known?.outcome !== "done")
+        this.#retain(run, command.requestId, { kind: "signal" });
       else moveRequest(command, move, changes);
       return event;
     }
@@ -349,7 +345,7 @@ class Fork {
     const isFree = known?.outcome !== "done" && (from.flags & RUN_FLAGS.freedIds) !== 0;
     const keepsId = known === undefined || (isSameId && (isFree || this.#repairs(known)));
     const requestId = keepsId ? command.requestId : mixed(command.requestId, run.runId);
-    retain("update", requestId);
+    this.#retain(run, requestId, { kind: "update" });
     if (keepsId) return event;
     this.#inheritId(run, command.requestId);
     const { machineTime: sentAt } = decodeHistoryRecord(event.record);
@@ -364,35 +360,45 @@ class Fork {
   #recordRenamed(run: MachineRun, event: Entry, isAnswered: boolean): boolean {
     const { command, commandBytes } = event;
     const changes = this.#changes;
-    const { workflowId, runNumber } = run;
+    const { workflowId } = run;
     if (command.type !== "Update" && command.type !== "UpdateCompleted") return false;
     if (!this.#command.isCorrected || this.#source.workflowId !== workflowId) return false;
     const callersId = mixed(command.requestId, this.#source.runId);
     const known = readValue(changes, requestKey(workflowId, callersId), decodeRequestRecord);
-    if (known?.heldBy === undefined) return false;
+    const key = requestKey(workflowId, command.requestId);
+    const derived = readValue(changes, key, decodeRequestRecord);
+    const isHeld = known?.heldBy !== undefined;
+    if (!isHeld && derived?.isDerived !== true) return false;
+    // The caller's id is deleted with this fork. The mark lets another fork of the source restore it.
+    if (derived) changes.putReadable(key, encodeRequestRecord({ ...derived, isDerived: true }));
 
-    const requestId = mixed(callersId, run.runId);
+    const requestId = isHeld ? mixed(callersId, run.runId) : callersId;
     const { machineTime } = decodeHistoryRecord(event.record);
     recordEvent(run, { ...entryOf({ ...command, requestId }, machineTime), commandBytes }, changes);
     if (isAnswered) return true;
     const answerSeq = command.type === "UpdateCompleted" ? run.lastSeq : undefined;
-    const own = { ...known, runNumber, answerSeq, heldBy: undefined };
-    retainRequest({ workflowId, requestId }, own, changes);
-    this.#inheritId(run, callersId);
+    this.#retain(run, requestId, { kind: "update", answerSeq });
+    if (isHeld) this.#inheritId(run, callersId);
     return true;
   }
 
   /**
    * Retains the id of an update that the source has answered for as long as the fork is stored. Otherwise a repeat after the source's
-   * deletion would run the update again. `answerSeq` is the seq of the fork's copy of the answer, if it has one.
+   * deletion would run the update again. `answer` is the fork's last event, if that is a copy of the answer.
    */
-  #inheritId(run: MachineRun, requestId: Uint8Array, answerSeq?: number): void {
+  #inheritId(run: MachineRun, requestId: Uint8Array, answer?: UpdateCompleted): void {
     const changes = this.#changes;
     const { workflowId, runNumber } = run;
     const from = this.#source;
     if (from.workflowId !== workflowId || !rulesOf(this.#command.start.rules).inheritsUpdateIds)
       return;
+    const answerSeq = answer && run.lastSeq;
     const known = readValue(changes, requestKey(workflowId, requestId), decodeRequestRecord);
+    // A success is final, so the source's counts even if another of its forks has taken the id, or was deleted with it.
+    if (this.#command.isCorrected && answer !== undefined && answer.outcome.type !== "failure") {
+      this.#retain(run, requestId, { kind: "update", answerSeq });
+      return;
+    }
     if (known?.kind !== "update" || known.outcome !== "done") return;
     const isCopy = answerSeq !== undefined && known.runNumber === from.runNumber;
     // The id may belong to a later update than this answer: 1. the source refused an update, which freed its id; 2. the sender repeated it,
@@ -402,6 +408,19 @@ class Fork {
     const moved = isCopy ? { runNumber, answerSeq, heldBy: undefined } : { heldBy: runNumber };
     forgetRequest({ workflowId, requestId }, changes);
     retainRequest({ workflowId, requestId }, { ...known, ...moved }, changes);
+  }
+
+  /** Stores a request as accepted by the fork, in place of any earlier record. */
+  #retain(
+    { workflowId, runNumber }: RunName,
+    requestId: Uint8Array,
+    fields: Pick<RequestRecord, "kind" | "answerSeq">,
+  ): void {
+    const changes = this.#changes;
+    const { machineTime } = changes;
+    const record = { ...fields, machineTime, outcome: "done", runNumber, status: null } as const;
+    forgetRequest({ workflowId, requestId }, changes);
+    retainRequest({ workflowId, requestId }, record, changes);
   }
 
   /**

@@ -122,6 +122,8 @@ export interface RequestRecord {
   readonly kept?: boolean | undefined;
   /** Number of a fork that it is retained with instead. @defaultValue none */
   readonly heldBy?: number | undefined;
+  /** A fork has derived this id from a caller's, which a later fork has taken over. @defaultValue false */
+  readonly isDerived?: boolean | undefined;
   /** Seq of the event with its result. @defaultValue none yet */
   readonly answerSeq?: number | undefined;
   /** Workflow id of the run, if a start found a run with a different id than its own. */
@@ -296,6 +298,7 @@ export function encodeRequestRecord(record: RequestRecord): Uint8Array {
     kept: record.kept === true ? true : null,
     answerSeq: record.answerSeq ?? null,
     heldBy: record.heldBy ?? null,
+    isDerived: record.isDerived === true ? true : null,
     workflowId: record.workflowId ?? null,
   }).finish(UNTIL_SAVED);
 }
@@ -315,6 +318,7 @@ export function decodeRequestRecord(encoded: Uint8Array): RequestRecord {
     status: outcome === "closed" ? status : null,
     ...(flag(wire.kept, "RequestRecord.kept") ? { kept: true } : null),
     ...(heldBy === null ? null : { heldBy }),
+    ...(flag(wire.isDerived, "RequestRecord.isDerived") ? { isDerived: true } : null),
     ...(answerSeq === null ? null : { answerSeq }),
     ...(wire.workflowId ? { workflowId: text(wire.workflowId, "RequestRecord.workflowId") } : null),
   };

@@ -63,6 +63,34 @@ function styled(style: (typeof STYLES)[number], pay: Pay): Pay {
 const STYLES = ["uses the outer ctx", "returns", "uses the outer ctx and returns"] as const;
 
 describeModes(MODES, (mode, test) => {
+  for (const [whose, when] of [
+    ["run", "before"],
+    ["run", "after"],
+    ["rerun", "before"],
+    ["rerun", "after"],
+  ]) {
+    test(`a ${whose}'s second fork knows its update, if the first is deleted ${when} that`, async () => {
+      await using runtime = await openIn(mode, [till({ exclusive: false })]);
+      await runtime.startWorkflow("account", undefined, { workflowId: "a" });
+      expect(await outcome(runtime, 30)).toBe("paid");
+      let source = runtime.getRun("a", { runNumber: 1 });
+      await source.terminate();
+      if (whose === "rerun") {
+        await source.fork({ from: 0 });
+        await runtime.sleep("1m");
+        source = runtime.getRun("a", { runNumber: 2 });
+        await source.terminate();
+      }
+      const first = await source.fork();
+      await first.terminate();
+      if (when === "before") await first.delete();
+      await source.fork({ from: (await source.describe()).historyLength - 1 });
+      if (when === "after") await first.delete();
+      expect(await outcome(runtime, 30)).toBe("paid");
+      expect(await runtime.getRun("a").query("paid")).toBe(30);
+    });
+  }
+
   for (const { later, repairs } of [
     { later: "copy its answer", repairs: [true, true, true] },
     { later: "handle it again", repairs: [false, false, true] },
