@@ -8,7 +8,7 @@
  * No order is charged twice, however often it is killed: a step that has completed never runs again, and one that was in flight
  * runs again with the same idempotency key, which the payment provider recognizes.
  */
-import { mkdir, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { defineWorkflow, matchesError, type RunOf, signal, WorkflowRuntime } from "raftwork";
@@ -44,11 +44,10 @@ const STEP_MS = SLOW > 0 ? Math.ceil(SLOW * 1500) : 40;
 // Ends together with start.ts, even if that is killed.
 if (process.send !== undefined && !process.connected) process.exit(1);
 process.on("disconnect", () => process.exit(1));
+process.stdout.on("error", () => process.exit(1));
 process.channel?.unref();
 
-if (process.argv.includes("--reset")) await rm(DIRECTORY, { recursive: true, force: true });
-await mkdir(DIRECTORY, { recursive: true });
-const ledger = await PaymentLedger.open(`${DIRECTORY}/ledger.jsonl`);
+const ledger = new PaymentLedger(`${DIRECTORY}/ledger.jsonl`);
 let isDepotOpen = false;
 
 const processOrder = defineWorkflow(
@@ -104,11 +103,23 @@ const processOrder = defineWorkflow(
   },
 );
 
+const dataDir = `${DIRECTORY}/raftwork`;
+if (process.argv.includes("--reset")) {
+  // Opening it shows that no other worker uses the directory. One that is damaged is deleted all the same.
+  await WorkflowRuntime.open({ dataDir, logLevel: "silent" }).then(
+    (old) => old.close(),
+    exitIfLocked,
+  );
+  await rm(DIRECTORY, { recursive: true, force: true });
+}
 const runtime = await WorkflowRuntime.open({
-  dataDir: `${DIRECTORY}/raftwork`,
+  dataDir,
   workflows: [processOrder],
   // Failed attempts are logged as warnings by default.
   logLevel: "error",
+}).catch((error: unknown) => {
+  exitIfLocked(error);
+  throw error;
 });
 // The dashboard of this process; see docs/guide/dashboard.md.
 const { url } = await serve(runtime);
@@ -123,13 +134,13 @@ print(`${started} orders started, ${runs.length - started} found on disk`);
 await Promise.all(runs.map(finish));
 
 const charged = await ledger.countByOrder();
-const counts = runs.map(({ order }) => charged.get(order.id) ?? 0);
+const counts = [...charged.values()];
 const charges = counts.reduce((sum, count) => sum + count, 0);
 const twice = counts.filter((count) => count > 1).length;
 print(
-  `The payment ledger has ${charges} charges for ${runs.length} orders: ${twice} charged twice.`,
+  `The payment ledger has ${charges} charges for ${charged.size} orders: ${twice} charged twice.`,
 );
-if (counts.some((count) => count !== 1)) process.exitCode = 1;
+if (twice > 0 || runs.some(({ order }) => !charged.has(order.id))) process.exitCode = 1;
 
 if (process.argv.includes("--stay")) {
   const stopped = new Promise((resolve) => process.on("SIGINT", resolve).on("SIGTERM", resolve));
@@ -164,16 +175,16 @@ async function finish({ order, run }: OrderRun): Promise<void> {
   if (order.cents >= APPROVAL_CENTS && order.id !== NOT_APPROVED) await approve({ order, run });
   if (order.id === FROM_CLOSED_DEPOT) await retryWhenParked(run);
   const { total, status, attempts } = await run.waitForCompletion();
-  const notes = [status];
-  if (order.id === FROM_CLOSED_DEPOT) notes.push("depot was closed");
-  if (attempts > 1) notes.push("charge retried");
-  print(`${order.id}  ${order.sku.padEnd(17)} ${total.padStart(11)}  ${notes.join("; ")}`);
+  let note = order.trouble ? "; bank failed once" : "";
+  if (order.id === FROM_CLOSED_DEPOT) note = "; parked until its depot opened";
+  if (attempts > (order.trouble ? 2 : 1)) note = "; killed mid-charge";
+  print(`${order.id}  ${order.sku.padEnd(17)} ${total.padStart(11)}  ${status}${note}`);
 }
 
 /** The signal's id makes it safe to send it again at every start of this program. */
 async function approve({ order, run }: OrderRun): Promise<void> {
   try {
-    await run.signal("approved", { by: "sales" }, { signalId: `approve-${order.id}` });
+    await run.signal("approved", { by: "ops" }, { signalId: `approve-${order.id}` });
   } catch (error) {
     // A run that has ended needs no approval.
     if (!matchesError(error, "RunEndedError")) throw error;
@@ -190,6 +201,12 @@ async function retryWhenParked(run: OrderRun["run"]): Promise<void> {
   }
   isDepotOpen = true;
   await run.retry();
+}
+
+function exitIfLocked(error: unknown): void {
+  if (!matchesError(error, "DataDirLockedError")) return;
+  console.error(`Another worker is using ${DIRECTORY}. Stop it first.`);
+  process.exit(1);
 }
 
 /** Control characters from the file must not reach the terminal. */

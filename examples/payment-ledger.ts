@@ -14,14 +14,15 @@ export interface Charge {
 
 export class PaymentLedger {
   readonly #path: string;
-  readonly #charges: Map<string, Charge>;
+  /** By idempotency key. Read at the first call, when the runtime's lock keeps other workers out. */
+  #charges: Promise<Map<string, Charge>> | undefined;
 
-  private constructor(path: string, charges: Map<string, Charge>) {
+  constructor(path: string) {
     this.#path = path;
-    this.#charges = charges;
   }
 
-  static async open(path: string): Promise<PaymentLedger> {
+  async #read(): Promise<Charge[]> {
+    const path = this.#path;
     await appendFile(path, "");
     const lines = (await readFile(path, "utf8")).split("\n");
     // What follows the last newline was never acknowledged.
@@ -32,33 +33,31 @@ export class PaymentLedger {
       await file.truncate(size - Buffer.byteLength(incomplete));
       await file.sync();
     }
-    const charges = lines.map((line): Charge => JSON.parse(line));
-    return new PaymentLedger(
-      path,
-      new Map(charges.map((charge) => [charge.idempotencyKey, charge])),
-    );
+    return lines.map((line): Charge => JSON.parse(line));
   }
 
   /** Charges once per key: the second call with a key gets the answer of the first. */
   async charge(order: { id: string; cents: number }, idempotencyKey: string): Promise<Charge> {
-    const known = this.#charges.get(idempotencyKey);
+    this.#charges ??= this.#read().then(
+      (all) => new Map(all.map((one) => [one.idempotencyKey, one])),
+    );
+    const charges = await this.#charges;
+    const known = charges.get(idempotencyKey);
     if (known !== undefined) return known;
     const chargeId = `ch_${idempotencyKey.slice(3, 13)}`;
     const charge: Charge = { chargeId, orderId: order.id, cents: order.cents, idempotencyKey };
     await using file = await open(this.#path, "a");
     await file.write(`${JSON.stringify(charge)}\n`);
     await file.sync();
-    this.#charges.set(idempotencyKey, charge);
+    charges.set(idempotencyKey, charge);
     return charge;
   }
 
   /** Counts the charges in the file, by order id. */
   async countByOrder(): Promise<Map<string, number>> {
     const counts = new Map<string, number>();
-    for (const line of (await readFile(this.#path, "utf8")).split("\n").slice(0, -1)) {
-      const { orderId }: Charge = JSON.parse(line);
+    for (const { orderId } of await this.#read())
       counts.set(orderId, (counts.get(orderId) ?? 0) + 1);
-    }
     return counts;
   }
 }

@@ -13,13 +13,15 @@ import type { Readable } from "node:stream";
 const flags = process.argv.slice(2);
 /** The second worker also prints the orders that the first has finished. */
 const printed = new Set<string>();
+// The reader has left, as `head` does.
+process.stdout.on("error", () => process.exit(1));
 
 if ((await runWorker(flags, { kill: true })) === "SIGKILL") {
   console.log("*** Killed the worker with SIGKILL. Starting it again. ***");
   const others = flags.filter((flag) => flag !== "--reset");
   await runWorker(others, { kill: false });
 } else if (process.exitCode === 0) {
-  console.log("To start afresh and see the crash: npm start -- --reset");
+  console.log("To start afresh: npm start -- --reset");
 }
 
 /** Returns the signal that has ended the worker, or null. */
@@ -41,6 +43,8 @@ async function runWorker(args: string[], { kill }: { kill: boolean }): Promise<s
   }
   await closed;
   process.exitCode = worker.exitCode ?? 1;
+  if (worker.signalCode !== null && !worker.killed)
+    console.log(`The worker was ended by ${worker.signalCode}. The next start resumes its orders.`);
   return worker.signalCode;
 }
 

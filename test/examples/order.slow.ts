@@ -49,7 +49,7 @@ test("the worker is killed in the middle, and each order gets one line and one c
   expect(lines).toHaveLength(24);
   expect(lines.filter((line) => line.length > 80)).toEqual([]);
   expect(receipts.filter((line) => line.includes("shipped"))).toHaveLength(19);
-  expect(receipts.filter((line) => line.includes("approved by sales"))).toHaveLength(2);
+  expect(receipts.filter((line) => line.includes("approved by ops"))).toHaveLength(2);
   expect(receipts[14]).toContain("set aside: not approved");
 
   const again = await outputOf(start());
@@ -98,6 +98,16 @@ test.each(["SIGINT", "SIGTERM", "SIGKILL"] as const)(
     await expect(fetch(url)).rejects.toThrow("fetch failed");
   },
 );
+
+test("--reset deletes nothing while another worker runs", async () => {
+  await start(["--stay"]).line("Dashboard");
+  expect(await start(["--reset"]).ended).toMatchObject({
+    code: 1,
+    stdout: "",
+    stderr: `Another worker is using ${directory}. Stop it first.\n`,
+  });
+  expect(await chargedOrders()).toEqual(ORDER_IDS);
+});
 
 test("an edited file runs its good orders, and names the others", async () => {
   const copy = temporaryDirectory();
