@@ -85,7 +85,7 @@ export const KNOWN_SEEDS: Readonly<Record<string, number>> = {
   "entities: unhandled and unseen": 39,
   "entities: start repeats its update": 9,
   "entities: lost at a scope's end": 3,
-  "entities: fork forgets its ids": 33,
+  "entities: fork forgets its ids": 270,
   "entities: burnt before its verdict": 168,
   "programs: assignment not shown": 1,
   "programs: ends before its clean-up": 524,
