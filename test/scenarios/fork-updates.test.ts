@@ -107,7 +107,11 @@ describeModes(MODES, (mode, test) => {
         const open = (): void => {
           if (!isFixed) throw new Error("down");
         };
-        await ctx.step("open", open, ONCE).finally(() => ctx.sleep("2m"));
+        try {
+          await ctx.step("open", open, ONCE);
+        } finally {
+          await ctx.sleep("2m");
+        }
         await ctx.waitForSignal("close");
       });
       await using runtime = await openIn(mode, [workflow]);
