@@ -80,6 +80,10 @@ slowTest("a new leader need not count a queued step that started just before a c
   expect(await violationsOf(programOf(730_136, true), 3)).toEqual([]);
 });
 
+slowTest("an abandoned step frees its slot before the abort has reached its node", async () => {
+  expect(await violationsOf(programOf(1_500_035, true), 3)).toEqual([]);
+});
+
 test("a query sees a signal that waits behind the validation of an early update", async () => {
   const actions = [
     { type: "update", overlaps: true },

@@ -37,6 +37,9 @@ export type Receipt = string | SealedReceipt;
 /** The warning that names a step of unknown outcome. */
 const UNKNOWN_OUTCOME = /outcome.*unknown|unknown.*outcome/;
 
+/** Time in which the abort of an attempt reaches another node. */
+const ABORT_DELAY_MS = 2;
+
 interface Clock {
   now(): number;
   sleep(ms: number): Promise<void>;
@@ -242,11 +245,17 @@ export class World {
     if (TENANTS.getStore() !== this.tenant) {
       this.ledger.violated("a step sees its tenant", `${site.path}: ${TENANTS.getStore()}`);
     }
-    for (const [other, { signal }] of this.#running) {
+    for (const [other, { signal, nodeId }] of this.#running) {
       if (this.#unrecorded.has(other)) continue;
       // An attempt that is aborted or lost gives up its slot, even if it goes on.
-      if (site.work.queued && other.site.work.queued && other.lost === null && !signal.aborted)
-        this.ledger.violated("a queue keeps its limit", `${site.path} beside ${other.site.path}`);
+      if (!site.work.queued || !other.site.work.queued || other.lost !== null || signal.aborted)
+        continue;
+      const check = (): void => {
+        if (!signal.aborted)
+          this.ledger.violated("a queue keeps its limit", `${site.path} beside ${other.site.path}`);
+      };
+      if (nodeId === step.nodeId) check();
+      else this.clock.sleep(ABORT_DELAY_MS).then(check, check);
     }
     this.onCall();
     return attempt;
