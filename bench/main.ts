@@ -9,6 +9,7 @@ import { measureCluster } from "./cluster.ts";
 import { measureCounts } from "./counts.ts";
 import { measureDashboard } from "./dashboard.ts";
 import { measureDeleting } from "./deleting.ts";
+import { measureDeployments } from "./deployments.ts";
 import { measureDisk } from "./disk.ts";
 import { DISTURBANCES } from "./disturbance.ts";
 import { measureFailover } from "./failover.ts";
@@ -48,6 +49,7 @@ Benchmarks (default: --workload W1 --nodes 1):
   --old-store 30000 [--keep FOLDER]           reads and writes of a node with that many realistic runs;
       [--parts reads,writes]                  FOLDER retains the store for the next call. Other parts: join,
       [--postgres URL]                        expiry, backup, and with a URL postgres-start and postgres-day
+  --deployments 5 [--postgres URL]            the longest pause in each of that many days of deployments
   --deleting 10000                            deleting that many runs
   --disk 5000                                 bytes on disk for one of that many ended runs
   --queued 100000                             that many runs in a queue
@@ -96,6 +98,7 @@ const { values, positionals } = parseArgs({
     postgres: { type: "string" },
     parts: { type: "string", default: "reads,writes" },
     queued: { type: "string" },
+    deployments: { type: "string" },
     deleting: { type: "string" },
     disk: { type: "string" },
     backlog: { type: "string" },
@@ -189,6 +192,11 @@ const SIZED = [
         postgres: values.postgres,
         parts: values.parts.split(","),
       }),
+  },
+  {
+    option: "deployments",
+    min: 1,
+    measure: (days: number) => measureDeployments(days, values.postgres),
   },
   { option: "deleting", min: 1, measure: measureDeleting },
   { option: "disk", min: 1, measure: measureDisk },
