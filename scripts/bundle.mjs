@@ -37,8 +37,12 @@ const CALLS =
 const SHARED =
   /^src\/(?!(config|server|http|cli|client|testing|cluster|postgres|runtime\/thread)\/|transport\/(?!wire\.ts)|storage\/(memory-disk|backup-file))/;
 
-/** Files that are shipped as they are: a worker's script, and the only import() that stays one. */
-const COPIED = ["src/runtime/watch/turn-watch-worker.mjs", "src/util/import-module.cjs"];
+/** Files that are shipped as they are: the scripts of workers, and the only import() that stays one. */
+const COPIED = [
+  "src/runtime/watch/turn-watch-worker.mjs",
+  "src/postgres/heartbeat-worker.mjs",
+  "src/util/import-module.cjs",
+];
 const IMPORT_MODULE = /[\\/]import-module\.cjs$/;
 
 /** A shared file exports getters, and each step would call dozens of them. No export of the source is reassigned (a lint rule). */

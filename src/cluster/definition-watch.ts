@@ -22,8 +22,11 @@ import type { Leadership } from "./transfer.ts";
 export interface WatchedGroup extends PublishingGroup {
   workflowsInUse(): Iterable<WorkflowInUse>;
   machineTimeNow(): number;
-  /** Stops starting steps. Resolves when the steps in flight have ended, or after `drainMs`. `isFinal`: this node is about to go. */
-  drain(drainMs: number, isFinal?: boolean): Promise<void>;
+  /**
+   * Stops starting steps. Resolves when the steps in flight have ended, or after `drainMs`. With `isFinal` this node is about to go, and
+   * the result is the node that should lead next.
+   */
+  drain(drainMs: number, isFinal?: boolean): Promise<string | undefined>;
   /** Ends one drain. Steps start again after the last one. */
   endDrain(): void;
 }

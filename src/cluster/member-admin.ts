@@ -148,11 +148,12 @@ async function leaveCluster(
   const { members } = group.members();
   if (members.every((member) => member.nodeId === nodeId)) throw new LastMemberError({ nodeId });
   const drainEnd = scheduler.now() + drainMs;
-  await group.drain(drainMs, true);
+  const to = await group.drain(drainMs, true);
   // Recording the steps that are left needs a quorum too, so it counts towards the timeout.
   const deadline = Math.min(scheduler.now(), drainEnd) + timeoutMs;
   try {
-    await transferToVoter({ replica, scheduler });
+    const preferred = group.members().members.find((one) => one.nodeId === to)?.replicaId;
+    await transferToVoter({ replica, scheduler, preferred });
     await removeItself(dependencies, deadline - scheduler.now());
     await waitUntilOutOfConfiguration(dependencies, deadline);
   } catch (error) {

@@ -300,17 +300,24 @@ async function promoteAndTransfer(
 }
 
 /**
- * Transfers leadership if this replica leads, to `successor` or to the most up-to-date voter. Resolves when another node leads, or after a
- * timeout.
+ * Transfers leadership if this replica leads, to `successor`, or to `preferred` if that has caught up, or to the most up-to-date voter.
+ * Resolves when another node leads, or after a timeout.
  */
 export async function transferToVoter(
-  parts: RaftParts & { readonly successor?: number | undefined },
+  parts: RaftParts & {
+    readonly successor?: number | undefined;
+    readonly preferred?: number | undefined;
+  },
 ): Promise<void> {
   const { replica, scheduler } = parts;
   const status = replica.status();
   if (status === null || status.role !== "leader") return;
   const isVoter = ({ id }: ProgressStatus): boolean => status.confState.voters.includes(id);
-  const successor = parts.successor ?? successorOf(status, isVoter);
+  const preferred = status.progress.find(
+    (one) =>
+      one.id === parts.preferred && isVoter(one) && !one.hostSilent && isCaughtUp(one, status),
+  );
+  const successor = parts.successor ?? preferred?.id ?? successorOf(status, isVoter);
   if (successor === null) return;
   replica.steer((node) => {
     node.transferLeader(successor);

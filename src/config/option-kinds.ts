@@ -56,6 +56,7 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
   ["inFlightBytesMax", "bytes"],
   ["callTimeout", "duration"],
   ["lockTimeout", "duration"],
+  ["drain", "duration"],
   ["closeOn", "signals"],
   ["raftHost", "choice"],
   ["watchdog", "duration"],

@@ -53,6 +53,12 @@ const SENDS_MAX = POOL_SIZE + 1;
 const CONFLICTS_MAX = 50;
 const LOCKED_OUT_MS = 60_000;
 
+/** For libpq, `sslrootcert=system` means verify-full with the default authorities. `pg` takes it for a file, and uses the last `sslmode`. */
+export function urlForPg(url: string): string {
+  const rest = url.replace(/(?<=[?&])sslrootcert=system(&|$)/, "");
+  return rest === url ? rest : `${rest}&sslmode=verify-full`;
+}
+
 /** Returns a database without connecting to it. @throws {InvalidArgumentError} if `pg` is missing or rejects the URL. */
 export async function openDatabase(
   options: DatabaseOptions,
@@ -63,11 +69,8 @@ export async function openDatabase(
     const found = "a failure to load it";
     throw new InvalidArgumentError({ field: "postgresLog", expected, found }, { cause });
   })) as { default: typeof Pg };
-  // For libpq, `system` means verify-full with the default authorities. `pg` takes it for a file, and uses the last `sslmode`.
-  const rest = options.url.replace(/(?<=[?&])sslrootcert=system(&|$)/, "");
-  const url = rest === options.url ? rest : `${rest}&sslmode=verify-full`;
   try {
-    return new PooledDatabase({ ...options, url, pg, logger });
+    return new PooledDatabase({ ...options, url: urlForPg(options.url), pg, logger });
   } catch (error) {
     // The error is not passed on, because it may quote the password.
     const expected = "a URL whose parameters and files (sslrootcert, sslcert, sslkey) pg can read";

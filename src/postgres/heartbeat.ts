@@ -12,6 +12,7 @@ import { DatabaseLostCommitsError, JoinRefusedError, NoQuorumError } from "../er
 import type { Member } from "../model/commands/members.ts";
 import { ReportedClock } from "../replica/log-clock.ts";
 import { DURABLY } from "./database.ts";
+import type { HeartbeatThread } from "./heartbeat-thread.ts";
 import { type Dependencies, Job, notify } from "./job.ts";
 import type { PostgresLog } from "./log.ts";
 import { unless } from "./tables.ts";
@@ -26,6 +27,8 @@ export interface HeartbeatParts extends Dependencies {
   readonly log: PostgresLog;
   readonly self: Pick<Member, "nodeId" | "address" | "commandLevel" | "labels">;
   readonly leaseMs: number;
+  /** @defaultValue none: a blocked node is silent */
+  readonly thread?: HeartbeatThread | undefined;
   /** Returns the highest replica id that a member has had. */
   readonly lastReplicaId: () => number;
   /** True while this node's disk or clock is faulty. It then lets the other nodes take the lease first. */
@@ -53,6 +56,8 @@ interface BeatRow {
 }
 
 const BEATS_PER_LEASE = 4;
+/** Longest time between two heartbeats, in ms, so that a node with a long lease does not look dead to those with the default. */
+const BEAT_INTERVAL_MAX_MS = 500;
 /** Share of the lease that the leader does not use, because clocks run at different rates. */
 const MARGIN = 0.1;
 /** A node without a successful heartbeat for this many intervals gives up leadership and fails reads. */
@@ -81,9 +86,19 @@ const BEAT = `with beat as (update raftwork.node set seen = now() where boot = $
 const ACQUIRE = `update raftwork.cluster set term = term + 1, holder = $2, successor = 0, until = now() + ${LEASE}
   where until <= now() or $2 in (holder, successor) returning term, ${DURABLY}`;
 const RENEW = `update raftwork.cluster set until = now() + ${LEASE} where term = $2 and holder = $3 returning ${DURABLY}`;
-/** Only the successor can acquire the lease before `until`. */
-const RELEASE = `update raftwork.cluster set holder = 0, successor = $2, until = now() + ${LEASE}
+/** Only the successor can acquire the lease before `until`. Without a registered successor, the lease ends at once. */
+const RELEASE = `update raftwork.cluster set holder = 0, successor = $2,
+    until = now() + ${LEASE} * (select count(*) from raftwork.node where id = $2)
   where term = $3 and $4 in (holder, successor)`;
+/**
+ * Ends the sessions of nodes that vanished in the middle of a statement: the server has executed it, keeps its row locks, and waits for the
+ * message that commits. A session that is committing waits for something else, and one that still receives its values has no transaction id.
+ */
+const END_ABANDONED = `select pg_terminate_backend(pid) from pg_stat_activity
+  where usename = session_user and datname = current_database() and state = 'active' and wait_event = 'ClientRead'
+    and backend_xid is not null and query_start < now() - interval '4 seconds'
+    and pid = any (array(select pid from pg_locks join pg_type on typrelid = relation where mode <> 'AccessShareLock'
+      and pg_type.oid in (pg_typeof(null::raftwork.cluster), pg_typeof(null::raftwork.node))))`;
 const EXPIRE = "delete from raftwork.node where id = $1 and seen::text = $2";
 const DEREGISTER = "delete from raftwork.node where boot = $1";
 
@@ -100,12 +115,19 @@ export class Heartbeat {
   term = 0;
   /** The holder of the lease; 0 if there is none, or this node is cut off. */
   leaderId = 0;
-  /** False while this node must not acquire the lease. */
-  mayLead = true;
+  /** A closing node lets the others take the lease first. It leads if none does, because its last results need a leader. */
+  isClosing = false;
   readonly #parts: HeartbeatParts;
   #bootId: string = randomUUID();
   readonly #job: Job;
+  /** Runs beside a heartbeat that is overdue, because that may be waiting for a lock. */
+  readonly #unlocking: Job;
+  /** Counts the intervals, in which all limits are measured. */
   readonly #ticks: IntervalTimer;
+  readonly #extraBeats: IntervalTimer;
+  #isStopped = false;
+  /** True while there is no leader because the last one has released the lease. */
+  #isReleased = false;
   #silence = new Map<number, { readonly seen: string; beats: number }>();
   /** Intervals since the last successful heartbeat. */
   #missedBeats = 0;
@@ -122,6 +144,12 @@ export class Heartbeat {
     this.#job = new Job("heartbeat", parts, () => this.#beat());
     const everyMs = parts.leaseMs / BEATS_PER_LEASE;
     this.#ticks = new IntervalTimer({ ...parts, everyMs, work: () => this.#tick() });
+    this.#extraBeats = new IntervalTimer({
+      ...parts,
+      everyMs: BEAT_INTERVAL_MAX_MS,
+      work: () => this.wake(),
+    });
+    this.#unlocking = new Job("unlock", parts, () => this.#endAbandonedSessions());
   }
 
   /** True if the database has not responded for two leases. */
@@ -135,6 +163,7 @@ export class Heartbeat {
     this.#tickedAt = this.#parts.scheduler.now();
     if (this.#parts.database.cannotListen) this.#bootId = this.#bootId.replace(/(?<=^.{14})4/, "8");
     this.#ticks.start();
+    if (this.#parts.leaseMs > BEATS_PER_LEASE * BEAT_INTERVAL_MAX_MS) this.#extraBeats.start();
     this.wake();
   }
 
@@ -147,36 +176,42 @@ export class Heartbeat {
   release(successor: number): void {
     if (this.#parts.log.leaseTerm === 0) return;
     this.#parts.log.stepDown();
-    this.#observe(this.term, 0);
+    this.#observe(this.term, 0, true);
     this.#successor = successor;
     this.wake();
   }
 
   /** Stops the heartbeat. Resolves when the statement in flight has ended. Idempotent. */
   stop(): Promise<void> {
-    this.mayLead = false;
+    this.#isStopped = true;
     this.#ticks.stop();
+    this.#extraBeats.stop();
+    this.#parts.thread?.stop();
+    void this.#unlocking.stop();
     return this.#job.stop();
   }
 
-  /** Releases the lease and deletes this node's row, so that the others need not wait. Call it after `stop`. */
-  async deregister(): Promise<void> {
-    if (this.replicaId !== 0) await this.#release(0);
+  /** Deletes this node's row and releases the lease, so that the others need not wait. Call it after `stop`. */
+  async deregister(successor = 0): Promise<void> {
+    // In this order, no leader can reserve the lease for this node afterwards.
     await this.#parts.database.query(DEREGISTER, [this.#bootId]);
+    if (this.replicaId !== 0) await this.#release(successor);
     await notify(this.#parts, "nodes");
   }
 
   #tick(): void {
-    const { log, database, scheduler, logger, leaseMs } = this.#parts;
+    const { log, database, scheduler, logger, leaseMs, thread } = this.#parts;
     const silentMs = Math.round(scheduler.now() - this.#tickedAt);
     this.#tickedAt = scheduler.now();
-    if (silentMs > leaseMs && log.hasFollowers) {
+    const watchdogMs = Math.max(leaseMs, thread?.coveredMs ?? 0);
+    if (silentMs > watchdogMs && log.hasFollowers) {
       logger.warn(
-        { silentMs, leaseMs },
-        "the main thread was blocked for longer than `lease`, so other nodes may repeat this node's steps; raise `lease`, or compute in a worker thread",
+        { silentMs, leaseMs, watchdogMs },
+        "the main thread was blocked for longer than `lease` and `watchdog`, so other nodes may repeat this node's steps; raise `watchdog`, or compute in a worker thread",
       );
     }
     if (this.#missedBeats === 0) for (const silence of this.#silence.values()) silence.beats += 1;
+    else this.#unlocking.wake();
     if (this.#refusedBeats !== null) this.#refusedBeats += 1;
     this.#missedBeats += 1;
     this.#leaderlessBeats = this.leaderId === 0 ? this.#leaderlessBeats + 1 : 0;
@@ -210,9 +245,11 @@ export class Heartbeat {
     const [holder, successor] = [Number(lease.holder), Number(lease.successor)];
     if (term !== log.leaseTerm || holder !== this.replicaId) log.stepDown();
     const isOwn = [holder, successor].includes(this.replicaId);
-    this.#observe(term, log.leaseTerm !== 0 || !(lease.expired || isOwn) ? holder : 0);
+    const leaderId = log.leaseTerm !== 0 || !(lease.expired || isOwn) ? holder : 0;
+    this.#observe(term, leaderId, holder === 0 || this.#successor !== null);
+    if (log.hasFollowers) this.#parts.thread?.start(this.#bootId);
     if (log.leaseTerm !== 0) for (const node of expired) await database.query(EXPIRE, node);
-    else if (lease.expired || isOwn) await this.#acquire();
+    else if (lease.expired || isOwn) await this.#acquire(isOwn);
     log.poll();
     onBeat();
   }
@@ -270,11 +307,12 @@ export class Heartbeat {
     throw new JoinRefusedError({ nodeId, reason });
   }
 
-  async #acquire(): Promise<void> {
+  async #acquire(isOwn: boolean): Promise<void> {
     const { database, leaseMs, log } = this.#parts;
-    if (!this.mayLead || this.replicaId === 0 || this.#successor !== null) return;
+    if (this.#isStopped || this.replicaId === 0 || this.#successor !== null) return;
     const givesWay = log.hasFollowers && this.#leaderlessBeats < CUT_OFF_BEATS;
     if (givesWay && this.#parts.isFaulty()) return;
+    if (this.isClosing && !isOwn && this.#leaderlessBeats < BEATS_PER_LEASE / 2) return;
     const until = this.#leaseEnd();
     const values = [leaseMs, this.replicaId];
     const [lease] = await database.query<{ term: string }>(ACQUIRE, values);
@@ -297,10 +335,17 @@ export class Heartbeat {
 
   async #release(successor: number): Promise<void> {
     const { database, leaseMs } = this.#parts;
-    const reservedMs = successor === 0 ? 0 : leaseMs;
-    await database.query(RELEASE, [reservedMs, successor, this.term, this.replicaId]);
+    await database.query(RELEASE, [leaseMs, successor, this.term, this.replicaId]);
     this.#successor = null;
     void notify(this.#parts, "nodes");
+  }
+
+  async #endAbandonedSessions(): Promise<void> {
+    const { database, logger } = this.#parts;
+    // The heartbeat reports an unavailable database.
+    const { length: sessions } = await database.query(END_ABANDONED).catch(() => []);
+    if (sessions > 0)
+      logger.warn({ sessions }, "ended sessions of a vanished node that held locks");
   }
 
   /** Returns the time until which a lease that is requested now can be used. */
@@ -308,10 +353,13 @@ export class Heartbeat {
     return this.#parts.scheduler.now() + this.#parts.leaseMs * (1 - MARGIN);
   }
 
-  #observe(term: number, leaderId: number): void {
-    const isChanged = leaderId !== this.leaderId || (leaderId !== 0 && term !== this.term);
+  #observe(term: number, leaderId: number, isReleased = false): void {
+    const isChanged =
+      leaderId !== this.leaderId ||
+      (leaderId === 0 ? this.#isReleased && !isReleased : term !== this.term);
+    this.#isReleased = isReleased;
     this.term = term;
     this.leaderId = leaderId;
-    if (isChanged) this.#parts.log.leaderKnown(term, leaderId);
+    if (isChanged) this.#parts.log.leaderKnown(term, leaderId, isReleased);
   }
 }

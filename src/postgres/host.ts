@@ -1,11 +1,10 @@
 /**
  * PostgresHost takes the place of the Raft host on a node whose log is in PostgreSQL. It runs in the main thread, so a node whose main
- * thread is blocked loses its lease.
+ * thread is blocked for longer than `watchdog` loses its lease.
  *
  * The table `node` says which processes run. The leader copies that into the members of the state, where the workflows look for workers.
  */
 import type { ClusterInfo, HostAdmin } from "../api/cluster.ts";
-import type { ClusterGroup } from "../cluster/cluster-group.ts";
 import { DefinitionWatch } from "../cluster/definition-watch.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
 import { linkToLeaders, sendStepRequest } from "../cluster/leader-calls.ts";
@@ -38,7 +37,7 @@ import type { WorkflowGroup } from "../workflow/group.ts";
 import type { StepLink } from "../workflow/leader/step-link.ts";
 import type { Database } from "./database.ts";
 import { Environment } from "./environment.ts";
-import { Heartbeat, type LiveNode } from "./heartbeat.ts";
+import { Heartbeat, type HeartbeatParts, type LiveNode } from "./heartbeat.ts";
 import { type Dependencies, Job, notify } from "./job.ts";
 import { leaseLeadership } from "./leadership.ts";
 import { LocalState } from "./local-state.ts";
@@ -47,7 +46,7 @@ import { Messages } from "./messages.ts";
 import { Trimming } from "./trimming.ts";
 
 /** Options of a host. Once it is open, it owns the database, the backend and the transport. */
-export interface PostgresHostOptions extends HostDependencies {
+export interface PostgresHostOptions extends HostDependencies, Pick<HeartbeatParts, "thread"> {
   readonly database: Database;
   readonly clusterId: string;
   readonly backend: StorageBackend;
@@ -94,7 +93,7 @@ export class PostgresHost implements RaftHost {
   readonly #trimming: Trimming;
   readonly #membership: Job;
   readonly #closing = new AbortController();
-  #group: ClusterGroup | null = null;
+  #group: WorkflowGroup | null = null;
   /** Null until its first check has passed. */
   #environment: Environment | null = null;
   #environmentCheck: Job | null = null;
@@ -103,6 +102,7 @@ export class PostgresHost implements RaftHost {
   #poll: TimerHandle | null = null;
   /** The leader that was last reported to the workflows. */
   #leader: LeaderNotice = { leaderReplicaId: 0, term: 0 };
+  #successor = 0;
   #failure: { readonly error: unknown } | null = null;
   #stopping: Promise<void> | null = null;
 
@@ -259,7 +259,7 @@ export class PostgresHost implements RaftHost {
   }
 
   publish(): void {
-    if (this.#publisher !== null || !this.#heartbeat.mayLead) return;
+    if (this.#publisher !== null || this.#heartbeat.isClosing) return;
     const { catalog, labels } = this.#options;
     const heartbeat = this.#heartbeat;
     const parts = {
@@ -278,7 +278,7 @@ export class PostgresHost implements RaftHost {
   }
 
   closing(): void {
-    this.#heartbeat.mayLead = false;
+    this.#heartbeat.isClosing = true;
     this.#publisher?.stop();
     this.#watch?.stop();
     this.#machine.checks.stop();
@@ -294,8 +294,9 @@ export class PostgresHost implements RaftHost {
     return Promise.resolve({ ...figures, snapshots, machine: this.#machine.figures });
   }
 
-  /** Nothing to do before a close: `stop` releases the lease. */
-  transferToVoter(): Promise<void> {
+  /** Only notes the successor: `stop` releases the lease. */
+  transferToVoter(to?: string): Promise<void> {
+    this.#successor = this.#members().find(({ nodeId }) => nodeId === to)?.replicaId ?? 0;
     return Promise.resolve();
   }
 
@@ -343,7 +344,7 @@ export class PostgresHost implements RaftHost {
       logger,
       group: this.#group,
       transport: this.#transport,
-      leadership: leaseLeadership(this.#heartbeat, () => this.#members(), scheduler),
+      leadership: leaseLeadership(this.#heartbeat, this.#group, scheduler),
       abortSignal: this.#closing.signal,
       database: this.log.database,
       leaderNodeId: () => this.nodeIdOf(this.#leader.leaderReplicaId),
@@ -485,7 +486,7 @@ export class PostgresHost implements RaftHost {
     const stopped = this.#stopJobs();
     const timer = scheduler.setTimeout(() => database.close(), DEREGISTER_MS);
     await this.#heartbeat.stop();
-    await this.#heartbeat.deregister().catch((error: unknown) => {
+    await this.#heartbeat.deregister(this.#successor).catch((error: unknown) => {
       logger.debug(
         { err: error },
         "failed to deregister; the lease and the node's row will expire",

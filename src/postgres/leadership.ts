@@ -1,7 +1,7 @@
 /** Leadership by the lease: every member that sends heartbeats can take over, because the database has the whole log. */
 import type { Leadership } from "../cluster/transfer.ts";
-import type { Member } from "../model/commands/members.ts";
 import type { Scheduler } from "../util/scheduler.ts";
+import type { WorkflowGroup } from "../workflow/group.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 
 /** How long a transfer waits for the new leader, and the interval between its checks, in ms. */
@@ -11,15 +11,17 @@ const CHECK_INTERVAL_MS = 5;
 /** Returns the leadership of a node. */
 export function leaseLeadership(
   heartbeat: Heartbeat,
-  members: () => readonly Member[],
+  group: Pick<WorkflowGroup, "members" | "successors">,
   scheduler: Scheduler,
 ): Leadership {
   const isLive = (id: number): boolean =>
     heartbeat.nodes.some((node) => node.replicaId === id && node.isConnected);
-  const candidates = (): number[] =>
-    members().flatMap(({ replicaId: id }) =>
-      id !== heartbeat.replicaId && isLive(id) ? [id] : [],
-    );
+  const candidates = (): number[] => {
+    const { members } = group.members();
+    const best = group.successors().flatMap((id) => members.filter(({ nodeId }) => nodeId === id));
+    const ids = [...new Set([...best, ...members])].map(({ replicaId }) => replicaId);
+    return ids.filter((id) => id !== heartbeat.replicaId && isLive(id));
+  };
   return {
     leads: () => heartbeat.leaderId === heartbeat.replicaId,
     leader: () => heartbeat.leaderId,

@@ -284,9 +284,9 @@ export class PostgresLog implements ReplicatedLog {
   }
 
   /** Reports the holder of the lease; 0 if there is none. */
-  leaderKnown(term: number, leaderReplicaId: number): void {
+  leaderKnown(term: number, leaderReplicaId: number, isPlanned = false): void {
     if (this.#leaseTerm === 0) this.#clock.correct();
-    this.#emit({ type: "leaderKnown", term, leaderReplicaId });
+    this.#emit({ type: "leaderKnown", term, leaderReplicaId, ...(isPlanned && { isPlanned }) });
   }
 
   /** Rejects the reads that wait. */

@@ -15,6 +15,7 @@ import { LevelBackend } from "../storage/level-backend.ts";
 import { expectUnlocked } from "../storage/table/level-store.ts";
 import { rm } from "../util/files.ts";
 import { openDatabase } from "./database.ts";
+import { HeartbeatThread } from "./heartbeat-thread.ts";
 import { PostgresHost, type PostgresHostOptions } from "./host.ts";
 import { LocalState } from "./local-state.ts";
 import { readEntries } from "./log.ts";
@@ -37,6 +38,15 @@ const LOCKED_WITHIN_MS = 60_000;
 
 /** Opens a node. On failure, nothing stays open. */
 export async function openNode(node: OwnParts, settings: PostgresSettings): Promise<NodeCore> {
+  const { watchdogMs, logger } = node;
+  if (watchdogMs < settings.leaseMs) {
+    const expected = `at least the lease of postgresLog (${settings.leaseMs} ms)`;
+    throw new InvalidArgumentError({ field: "watchdog", expected, found: `${watchdogMs} ms` });
+  }
+  const thread =
+    watchdogMs > settings.leaseMs
+      ? new HeartbeatThread({ ...settings, watchdogMs, logger })
+      : undefined;
   const database = await openDatabase(settings, node.logger);
   if (settings.isUrlSchemaIgnored) {
     node.logger.warn(
@@ -64,7 +74,7 @@ export async function openNode(node: OwnParts, settings: PostgresSettings): Prom
     const { labels } = node.execution;
     const own = { database, clusterId, backend, direct, leaseMs, snapshotAfterBytes, onEnded };
     return await NodeCore.open({ ...node, dataDir, guard }, (dependencies) =>
-      PostgresHost.open({ ...node, ...dependencies, ...own, labels, environment }),
+      PostgresHost.open({ ...node, ...dependencies, ...own, labels, environment, thread }),
     );
   } catch (error) {
     for (const step of undo.toReversed()) await step();

@@ -27,6 +27,7 @@ export interface PostgresLogOptions {
   environment?: string | undefined;
   /**
    * Time after which a node without heartbeats loses leadership and its running steps, 200 ms to 5 min. Set the same value on all nodes.
+   * If you set it, it is also the default of `watchdog`.
    * @defaultValue 2 s
    */
   lease?: Duration | undefined;
@@ -38,6 +39,8 @@ export interface PostgresLogOptions {
   snapshotAfterBytes?: ByteSize | undefined;
 }
 
+/** Calls wait while the leader is blocked, so this and a failover must fit into the default `callTimeout`. */
+const WATCHDOG_MS = 6000;
 const KNOWN = [
   "url",
   "password",
@@ -69,6 +72,7 @@ export function postgresLog(options: PostgresLogOptions): ExternalLog {
   const load = () => import("./open.ts");
   return Object.freeze<ExternalLog>({
     type: "postgres",
+    watchdogMs: options.lease === undefined ? WATCHDOG_MS : settings.leaseMs,
     open: async (node) => (await load()).openNode(node, settings),
     restore: async (state, confirm) => (await load()).restoreInto(settings, state, confirm),
     read: async (use, signal) => (await load()).readLog(settings, use, signal),

@@ -19,6 +19,8 @@ export interface StateAt {
 /** A log outside of the node, as `postgresLog()` of `raftwork/postgres` returns it. */
 export interface ExternalLog {
   readonly type: "postgres";
+  /** @internal The default of `watchdog`. */
+  readonly watchdogMs: number;
   /** @internal Opens a node. Its `dataDir` is "" if it has none. */
   open(node: OwnParts): Promise<NodeCore>;
   /** @internal Makes a state that of a new cluster. `confirm` gets a description of the target before anything is written. */
@@ -32,7 +34,7 @@ const CONNECTION_FIELDS = ["tls", "compression", "transport"];
 
 /** Returns the options with the defaults that `log` implies. @throws {InvalidArgumentError} for an option that it excludes. */
 export function withExternalLog(options: RuntimeOptions<AnyLogger>): RuntimeOptions<AnyLogger> {
-  const { log, encryption, raftHost = "inline", watchdog, cluster } = options;
+  const { log, encryption, raftHost = "inline", cluster } = options;
   if (typeof log?.open !== "function") {
     // The value may be a URL with a password.
     const expected = "postgresLog({ url }) of raftwork/postgres";
@@ -45,7 +47,6 @@ export function withExternalLog(options: RuntimeOptions<AnyLogger>): RuntimeOpti
   };
   if (encryption !== undefined) refuse("encryption", "use the encryption of the database");
   if (raftHost !== "inline") refuse("raftHost", "there is no Raft host");
-  if (watchdog !== undefined) refuse("watchdog", "a blocked node loses its lease");
   for (const [field, value] of Object.entries(cluster ?? {})) {
     if (value === undefined || CONNECTION_FIELDS.includes(field)) continue;
     refuse(`cluster.${field}`, "nodes find each other in the database");

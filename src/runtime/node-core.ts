@@ -550,8 +550,8 @@ export class NodeCore {
     this.#keySource?.stop();
     host.closing();
     if (group !== null) {
-      if (this.#failure === null) await group.drain(drainMs, true);
-      if (this.#failure === null) await host.transferToVoter();
+      const successor = this.#failure === null ? await group.drain(drainMs, true) : undefined;
+      if (this.#failure === null) await host.transferToVoter(successor);
       if (this.#failure === null && this.dataDir) await this.#allowCompression(this.dataDir, group);
       this.#isStopped = true;
       await group.stop(this.#closedError());

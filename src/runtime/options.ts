@@ -188,6 +188,8 @@ export interface RuntimeOptions<L = Logger> {
   callTimeout?: Duration | undefined;
   /** How long to wait for a data directory that another process still has locked. @defaultValue 5 s */
   lockTimeout?: Duration | undefined;
+  /** How long `close()`, `cluster.leave()` and `closeOn` wait for steps in flight, unless the call has its own `drain`. @defaultValue 10 s */
+  drain?: Duration | undefined;
   /**
    * Process signals that close the runtime. The process exits at most a second after the runtime has closed, unless your program also
    * handles the signal; then your handler must end the process. A second signal, over 0.5 s later, ends it at once. Only Windows sends SIGBREAK.
@@ -201,9 +203,9 @@ export interface RuntimeOptions<L = Logger> {
    */
   raftHost?: "thread" | "inline" | undefined;
   /**
-   * If the main thread is blocked for longer than this, the node gives up leadership to another node. At least 500 ms. Cannot be combined
-   * with `raftHost: "inline"`, which has no other thread to detect it.
-   * @defaultValue 15 s
+   * If the main thread is blocked for longer than this, other nodes take over the node's leadership and its steps. At least 500 ms, and
+   * with `log` at least its `lease`. With the embedded log, it cannot be combined with `raftHost: "inline"`.
+   * @defaultValue 15 s; with `log` 6 s, or its `lease` if that is set
    */
   watchdog?: Duration | undefined;
   /**
@@ -243,6 +245,7 @@ export interface CheckedOptions extends HostChoice {
   readonly isSilent: boolean;
   readonly callTimeoutMs: number;
   readonly lockTimeoutMs: number;
+  readonly drainMs: number | undefined;
   readonly closeOn: readonly ClosingSignal[];
   /** Minimum log level; null if the user's logger decides. */
   readonly logLevel: LogLevel | null;
@@ -287,6 +290,7 @@ const KEYS = {
     "inFlightBytesMax",
     "callTimeout",
     "lockTimeout",
+    "drain",
     "closeOn",
     "raftHost",
     "watchdog",
@@ -342,6 +346,7 @@ export function checkOptions(
       "WorkflowRuntime.open",
     ),
     lockTimeoutMs: parseDuration(input.lockTimeout ?? "5s", "lockTimeout"),
+    drainMs: input.drain === undefined ? undefined : parseDuration(input.drain, "drain"),
     closeOn: checkSignals(input.closeOn),
     ...checkHostChoice(input, environment),
     cluster: checkCluster(input),
@@ -623,6 +628,7 @@ function checkStallTimeout(input: Duration): number {
 
 /** The options as the user passes them. */
 interface HostOptions {
+  readonly log?: ExternalLog | undefined;
   readonly raftHost?: "thread" | "inline" | undefined;
   readonly watchdog?: Duration | undefined;
   readonly busyPoll?: boolean | undefined;
@@ -648,7 +654,7 @@ function checkHostChoice(
   const raftHost = checkRaftHost(options, environment["RAFTWORK_RAFT_HOST"]);
   return {
     raftHost,
-    watchdogMs: checkWatchdog(options.watchdog, raftHost),
+    watchdogMs: checkWatchdog(options, raftHost),
     busyPoll: checkBusyPoll(options.busyPoll, environment["RAFTWORK_BUSY_POLL"]),
   };
 }
@@ -673,13 +679,17 @@ function checkRaftHost(
   return needsThread ? "thread" : "inline";
 }
 
-function checkWatchdog(input: Duration | undefined, raftHost: HostChoice["raftHost"]): number {
+function checkWatchdog(
+  { watchdog: input, log }: HostOptions,
+  raftHost: HostChoice["raftHost"],
+): number {
+  if (input === undefined && log !== undefined) return log.watchdogMs;
   const watchdogMs = parseDuration(input ?? "15s", "watchdog");
   const refuse = (expected: string): never => {
     throw new InvalidArgumentError({ field: "watchdog", expected, found: describeValue(input) });
   };
   if (watchdogMs < WATCHDOG_MIN_MS) refuse(`at least ${WATCHDOG_MIN_MS} ms`);
-  if (raftHost === "inline" && input !== undefined) {
+  if (raftHost === "inline" && input !== undefined && log === undefined) {
     refuse(
       'omitted when raftHost is "inline" (no other thread could detect an unresponsive main thread)',
     );

@@ -136,6 +136,7 @@ function checkParts(parts: Partial<RuntimeParts> | undefined): RuntimeParts {
 export class WorkflowRuntime extends RunClient implements AsyncDisposable {
   readonly #core: NodeCore;
   readonly #callTimeoutMs: number;
+  #drain: Duration = DRAIN_DEFAULT;
   #graph: GraphNodeRegistry | null = null;
   #clusterCa: string | null = null;
   #dataDir: string | null = null;
@@ -198,6 +199,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
     runtime.#clusterCa = options?.cluster?.tls?.ca ?? null;
     runtime.#dataDir = resolve(core.dataDir ?? checked.dataDir);
     runtime.#auditLogger = checked.auditLogger;
+    runtime.#drain = checked.drainMs ?? DRAIN_DEFAULT;
     runtime.#keepAlive();
     // With the embedded log, the lock of the data directory refuses a second runtime.
     if (options?.log !== undefined) {
@@ -236,7 +238,9 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
     return {
       ...clusterAdmin,
       leave: async (options) => {
-        await clusterAdmin.leave(options);
+        const known = ["drain", "callTimeout"];
+        const { drain = this.#drain, ...rest } = optionsObject("cluster.leave", options, { known });
+        await clusterAdmin.leave({ ...rest, drain });
         this.#release();
       },
     };
@@ -346,7 +350,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
   }
 
   /**
-   * Closes the node: stops starting steps, gives steps in flight `drain` to finish, aborts the rest, flushes pending writes and releases
+   * Closes the node: starts no more steps on it, gives steps in flight `drain` to finish, aborts the rest, flushes pending writes and releases
    * the data directory. Idempotent. Runs resume when the node is opened again.
    * Steps in flight can still call the runtime; once they have ended, calls reject with {@link RuntimeClosedError}.
    *
@@ -356,7 +360,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
    * ```
    */
   async close(options?: { drain?: Duration | undefined }): Promise<void> {
-    const { drain = DRAIN_DEFAULT } = optionsObject("close", options, { known: ["drain"] });
+    const { drain = this.#drain } = optionsObject("close", options, { known: ["drain"] });
     // Validate first, so that an invalid call closes nothing.
     const drainMs = parseTimeLeft(drain, "close.drain");
     try {

@@ -187,7 +187,7 @@ export class WorkflowEngine implements ExecutorOwner {
 
   /** Whether steps are running here, or their results are on their way to the log. */
   get hasRunningSteps(): boolean {
-    return this.#dispatcher.hasRunningSteps;
+    return this.#dispatcher.hasRunningSteps || (this.assigned?.count ?? 0) > 0;
   }
 
   // ---- queries and lookups
@@ -338,13 +338,10 @@ export class WorkflowEngine implements ExecutorOwner {
 
   /** Stops starting steps, and calls back when those in flight have ended and are applied. */
   drain(onDrained: () => void): void {
-    let waits = this.assigned === null ? 1 : 2;
-    const drained = (): void => {
-      waits -= 1;
-      if (waits === 0) onDrained();
-    };
-    this.assigned?.drain(drained);
-    this.#dispatcher.drain(this.#slots.values(), drained);
+    const { assigned } = this;
+    this.#dispatcher.drain(this.#slots.values(), assigned === null ? onDrained : () => {});
+    // The dispatcher is asked last, because this node may become the leader while its worker side drains.
+    assigned?.drain(() => this.#dispatcher.whenDrained(this.#slots.values(), onDrained));
   }
 
   /**
@@ -357,9 +354,8 @@ export class WorkflowEngine implements ExecutorOwner {
     this.#dispatcher.giveUpSteps(reason);
   }
 
-  /** True if this node leads, and another node that has some of its attempts is draining. */
-  get hasClosingWorker(): boolean {
-    return this.#dispatcher.workers.hasClosingWorker;
+  get dispatcher(): Dispatcher {
+    return this.#dispatcher;
   }
 
   /**

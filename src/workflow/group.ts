@@ -48,6 +48,7 @@ import type { Registry } from "./execution/registry.ts";
 import { noGuard, type RunGuard } from "./execution/run-guard.ts";
 import { BackgroundJobs } from "./jobs/background-jobs.ts";
 import type { RetentionScan } from "./jobs/retention-scan.ts";
+import { drainBeforeClosing, rankSuccessors } from "./leader/closing.ts";
 import type { ProgressWatch } from "./leader/progress-watch.ts";
 import { type ProposalOwner, Proposals } from "./leader/proposals.ts";
 import {
@@ -405,15 +406,38 @@ export class WorkflowGroup {
 
   /**
    * Stops starting steps, and resolves when the attempts in flight have ended and their results are applied. After `drainMs` it records the
-   * remaining attempts for the next leader instead. With `isFinal` this node is about to close, so it first gives up those that run here.
+   * remaining attempts for the next leader instead. With `isFinal` this node is about to close: other nodes keep getting steps
+   * (leader/closing.ts), the attempts that remain here are given up, and the result is the node that should lead next.
    */
-  async drain(drainMs: number, isFinal = false): Promise<void> {
+  async drain(drainMs: number, isFinal = false): Promise<string | undefined> {
     const drained = new Promise<void>((resolve) => this.#engine.drain(resolve));
-    if (await this.#within(drainMs, drained)) return;
+    const { scheduler } = this.#options;
+    const { dispatcher, assigned } = this.#engine;
+    const isLeaving = isFinal && assigned !== null;
+    const isDrained = await (isLeaving
+      ? drainBeforeClosing({ dispatcher, scheduler, assigned }, drainMs, drained)
+      : this.#within(drainMs, drained));
+    if (!isDrained) await this.#saveSteps(isFinal, drained);
+    return isLeaving ? this.successors()[0] : undefined;
+  }
+
+  /** Returns the ids of the nodes that should lead after this one, the best first; none unless this node leads. */
+  successors(): string[] {
+    return rankSuccessors(this.#engine.dispatcher.workers.electable, {
+      inUse: [...this.workflowsInUse()],
+      own: this.#workflowsOf(this.#options.nodeId),
+      of: this.#workflowsOf,
+    });
+  }
+
+  readonly #workflowsOf: StepDependencies["workflowsOf"] = (nodeId) =>
+    this.published(nodeId)?.workflows ?? [];
+
+  async #saveSteps(isFinal: boolean, drained: Promise<void>): Promise<void> {
     if (isFinal) this.#engine.giveUpSteps(new RuntimeClosedError());
     // Workers that close with their leader are about to give up their attempts too. No later leader would hear of that, and it would count
     // those attempts as crashes.
-    const workers = isFinal && this.#engine.hasClosingWorker ? drained : null;
+    const workers = isFinal && this.#engine.dispatcher.workers.hasClosingWorker ? drained : null;
     await this.#within(SAVE_STEPS_MS, Promise.all([this.#engine.saveSteps(), workers]));
   }
 
@@ -548,6 +572,7 @@ export class WorkflowGroup {
       bootId: ids.id16(),
       members: () => applyLoop.machine.members(),
       voters,
+      workflowsOf: this.#workflowsOf,
       replicaId: () => applyLoop.leaderReplicaId,
       appliedIndex: () => applyLoop.appliedIndex,
       appliedThrough: (index) => applyLoop.appliedThrough(index),
@@ -564,7 +589,8 @@ export class WorkflowGroup {
       },
       leaderKnown: (known) => {
         this.#engine.assigned?.ledBy(known);
-        listener.leaderChanged({ ...known, leaderNodeId: nodeIdOf(known.leaderReplicaId) });
+        const { term, leaderReplicaId } = known;
+        listener.leaderChanged({ term, leaderReplicaId, leaderNodeId: nodeIdOf(leaderReplicaId) });
       },
       leads: (term) => {
         this.#logHold();
@@ -636,7 +662,7 @@ export class WorkflowGroup {
   #isRegistered(name: string, version: number): boolean {
     if (this.#options.registry.get(name, version) !== undefined) return true;
     return this.members().members.some(({ nodeId }) =>
-      isPublished(this.published(nodeId)?.workflows ?? [], { name, version }),
+      isPublished(this.#workflowsOf(nodeId), { name, version }),
     );
   }
 }

@@ -85,7 +85,7 @@ const waitForSignal: Use = (timeout) => inRun((ctx) => ctx.waitForSignal("s", { 
 const DURATION_USES: Record<string, Use> = {
   ...rows(
     "RuntimeOptions",
-    "callTimeout idleEviction lockTimeout stallTimeout turnTimeout watchdog",
+    "callTimeout drain idleEviction lockTimeout stallTimeout turnTimeout watchdog",
     open,
   ),
   "RetentionOptions.age": (age) => open({ retention: { age } }),

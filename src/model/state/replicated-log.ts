@@ -54,6 +54,8 @@ export interface LeaderKnown {
   readonly type: "leaderKnown";
   readonly term: number;
   readonly leaderReplicaId: number;
+  /** True if there is no leader because the last one has released its lease, so this node is not cut off. @defaultValue false */
+  readonly isPlanned?: boolean;
 }
 
 /** Proposals that were not appended. */

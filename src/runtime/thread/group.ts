@@ -119,7 +119,7 @@ export class ThreadGroup implements ClusterGroup {
     return this.#channel.call("answer", question.slice());
   }
 
-  async drain(drainMs: number, isFinal = false): Promise<void> {
-    await this.#channel.call("drain", { drainMs, isFinal });
+  drain(drainMs: number, isFinal = false): Promise<string | undefined> {
+    return this.#channel.call("drain", { drainMs, isFinal });
   }
 }

@@ -12,6 +12,7 @@ import { errorOf } from "../../model/failure.ts";
 import type { ReplicaLimits } from "../../replica/options.ts";
 import type { KeyUsage } from "../../storage/encryption/node-encryption.ts";
 import type { Logger } from "../../util/logger.ts";
+import { threadEnvironment } from "../../util/thread-environment.ts";
 import type { HostDependencies } from "../host/raft-host.ts";
 import type { CheckedCluster } from "../options/cluster-options.ts";
 import type { TurnWatchData } from "../watch/turn-watch.ts";
@@ -230,10 +231,7 @@ export class HostThread {
         this.mirror?.now();
         return result;
       },
-      drain: async ({ drainMs, isFinal }) => {
-        await this.#opened().drain(drainMs, isFinal);
-        return null;
-      },
+      drain: ({ drainMs, isFinal }) => this.#opened().drain(drainMs, isFinal),
     };
   }
 
@@ -245,25 +243,6 @@ export class HostThread {
 
 function missing(cause: unknown): PackageIncompleteError {
   return new PackageIncompleteError({ missing: "thread", cause });
-}
-
-// The Raft host's thread gets the process environment without the preloads in NODE_OPTIONS, which Node would load again in each thread.
-// Tracing agents are meant for the main thread; here they would only cost memory and time and trace internals.
-
-/** Flags that preload a file. The value follows "=" or a space. */
-const PRELOADS = /(?:^|\s)(?:-r|--require|--import|--(?:experimental-)?loader)[\s=]+("[^"]*"|\S+)/g;
-/** Yarn Plug'n'Play resolves packages through a preloaded file, which the thread needs too. */
-const PNP_LOADER = /\.pnp\.[\w.]+"?$/;
-
-/** Returns the environment without NODE_OPTIONS, except for preloads that resolve packages. */
-export function threadEnvironment(
-  environment: Readonly<Record<string, string | undefined>>,
-): Record<string, string | undefined> {
-  const { NODE_OPTIONS: options = "", ...others } = environment;
-  const kept = Array.from(options.matchAll(PRELOADS))
-    .filter(([, file = ""]) => PNP_LOADER.test(file))
-    .map(([flag]) => flag.trim());
-  return kept.length === 0 ? others : { ...others, NODE_OPTIONS: kept.join(" ") };
 }
 
 interface GroupMirrorOptions {

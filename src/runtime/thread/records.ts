@@ -167,7 +167,10 @@ export interface ToMain {
     readonly answer: readonly [asked: Uint8Array, answer: Uint8Array];
     readonly prepareHere: readonly [asked: Uint8Array, answer: Uint8Array];
     readonly proposeMember: readonly [asked: MemberChange, answer: MemberResult | null];
-    readonly drain: readonly [asked: { drainMs: number; isFinal: boolean }, answer: null];
+    readonly drain: readonly [
+      asked: { drainMs: number; isFinal: boolean },
+      answer: string | undefined,
+    ];
   };
 }
 

@@ -38,6 +38,7 @@ import {
 } from "../../model/run-record.ts";
 import type {
   CommittedBatch,
+  LeaderKnown,
   LogEvent,
   LogSink,
   ReplicatedLog,
@@ -72,7 +73,7 @@ import { commandNames, explainFailure, isApplyBug } from "./failed-entry.ts";
 export interface StateListener {
   applied(effects: readonly Effect[]): void;
   /** The log has reported who leads in `term`; 0 means that no leader is known. `ApplyLoop.leaderReplicaId` already has the value. */
-  leaderKnown(leader: { term: number; leaderReplicaId: number }): void;
+  leaderKnown(leader: LeaderKnown): void;
   /** This node leads in `term` and has applied all that earlier leaders committed, so it may dispatch. */
   leads(term: number): void;
   lostLeadership(): void;
@@ -320,10 +321,10 @@ export class ApplyLoop implements LogSink {
         this.#proposals.termEnded();
         return;
       case "leaderKnown": {
-        const { term, leaderReplicaId } = event;
+        const { leaderReplicaId } = event;
         this.#leaderReplicaId = leaderReplicaId;
         if (leaderReplicaId !== 0) this.#wakeCallers();
-        this.#listener.leaderKnown({ term, leaderReplicaId });
+        this.#listener.leaderKnown(event);
         return;
       }
       case "snapshotInstalled":

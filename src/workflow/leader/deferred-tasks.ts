@@ -71,6 +71,11 @@ export class DeferredTasks {
     this.#timer = null;
   }
 
+  /** Starts the deferred tasks although the gate is closed, because some may be exempt. The others return in the same order. */
+  retry(): void {
+    for (const task of this.#deferred.splice(0)) this.#inTurn(task.slot, () => task.start());
+  }
+
   /** Schedules a round, because the gate may have opened. */
   readonly wake = (): void => {
     // The caller may be in the middle of handling the log's results, where no step function may run.

@@ -308,7 +308,17 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
         this.#drains.check();
       },
     );
-    this.#drains.wait(all, onDrained);
+    this.whenDrained(all, onDrained);
+  }
+
+  /** Adds a callback to the drain in progress. */
+  whenDrained(slots: Iterable<RunSlot>, onDrained: () => void): void {
+    this.#drains.wait(this.term === null ? [] : slots, onDrained);
+  }
+
+  /** The tasks for which a drain waits. */
+  get tasksInFlight(): Task[] {
+    return this.#attempts.tasks;
   }
 
   /**

@@ -18,7 +18,6 @@ import {
   type AttemptName,
   decodeAssignmentsAnswer,
   encodeStepAssignments,
-  LEASE_MS_MAX,
   type ReportedEnd,
   type StepAssignment,
   type StepReport,
@@ -47,7 +46,7 @@ export interface RemoteWorkerOptions {
   readonly logger: Logger;
   readonly payloadBytesMax: number;
   readonly appliedIndex: () => number;
-  /** Returns the time left of the leader lease, in ms. */
+  /** Returns the time in which an assigned step may start, in ms: at most what is left of the leader lease. */
   readonly leaseLeftMs: () => number;
   /** Called when the worker's availability has changed or become known, so that the waiting steps are offered again. */
   readonly onNews: () => void;
@@ -225,7 +224,7 @@ export class RemoteWorker implements StepWorker {
     if (this.#lastAnswer?.isDraining) this.#loseAttempts(({ isMaybeThere }) => !isMaybeThere);
     // The clock is read before the lease, so that a pause of the process in between shortens the worker's deadline and cannot extend it.
     const sentAt = scheduler.now();
-    const leaseLeftMs = Math.min(this.#options.leaseLeftMs(), LEASE_MS_MAX);
+    const leaseLeftMs = this.#options.leaseLeftMs();
     const tokenAgeMs = sentAt - this.#leaseToken.cameAt;
     const isFresh = tokenAgeMs <= LEASE_TOKEN_MS;
     // No step may start without a lease. The request is retried shortly.

@@ -8,8 +8,8 @@
  *
  * A remote worker also asks `refusalOf` before it calls the function.
  *
- * Invariant: no step starts after the leader lease has expired. During a drain, only an attempt whose start is recorded does. Large
- * results that wait delay only the steps of their own workflows.
+ * Invariant: no step starts after the leader lease has expired. During a drain, only an attempt whose start is recorded does, or
+ * one that a closing leader assigns to another node (closing.ts). Large results that wait delay only the steps of their own workflows.
  */
 import type { StepWait } from "../../api/description.ts";
 import type { PendingOperation } from "../../machine/effects.ts";
@@ -20,6 +20,7 @@ import { WORK_KINDS } from "../execution/work-kinds.ts";
 import { evictedStepsOf } from "./backlog.ts";
 import { DeferredTasks } from "./deferred-tasks.ts";
 import type { DispatcherOptions } from "./dispatcher.ts";
+import type { RemoteWorker } from "./remote-worker.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { mayStartAttempt } from "./step-stop.ts";
 import { SuspectSteps } from "./suspect-steps.ts";
@@ -95,17 +96,19 @@ export class StepGate {
     leftMs: number | null,
     known: PendingOperation | undefined,
   ): boolean {
-    if (!(this.#drains > 0 && wait === null) && !this.#deferred.mayStart(task, wait === null)) {
+    const isExempt = this.#drains > 0 && (wait === null || this.#startsElsewhere(task));
+    if (!isExempt && !this.#deferred.mayStart(task, wait === null)) {
       if (this.#drains > 0) task.markNotStarted();
       return false;
     }
     const { large } = this.#options.proposals;
     if (large.isFull && !task.isStartRecorded && large.workflows.has(task.slot.run.workflowName)) {
       this.#behindLarge.add(task);
-      return false;
+    } else if (!task.placement || this.#workers.acquire(task.placement, leftMs)) {
+      return known === undefined || this.#suspects.mayStart(task, known);
     }
-    if (task.placement && !this.#workers.acquire(task.placement, leftMs)) return false;
-    return known === undefined || this.#suspects.mayStart(task, known);
+    if (wait === "draining") task.markNotStarted();
+    return false;
   }
 
   /** Frees what `admit` has given the task, or takes it out of the queues. */
@@ -144,6 +147,11 @@ export class StepGate {
     this.#drains += 1;
   }
 
+  /** Lets steps start on these workers during the drain of a closing leader. */
+  assignDuringDrain(workers: readonly RemoteWorker[]): void {
+    if (this.#workers.assignOnlyTo(this.#drains === 1 ? workers : [])) this.#deferred.retry();
+  }
+
   /** Undoes one `drain`. After the last one steps start again, the deferred ones first. */
   endDrain(): void {
     this.#drains -= 1;
@@ -155,6 +163,14 @@ export class StepGate {
     this.#deferred.clear();
     this.#behindLarge.clear();
     this.#suspects.clear();
+  }
+
+  #startsElsewhere({ placement }: Task): boolean {
+    // A transfer of leadership has a drain of its own.
+    if (this.#drains > 1) return false;
+    // A schedule's steps have no placement, and take no time. `RemoteWorker` checks the lease for the others.
+    if (!placement) return this.#workers.hasDeputies && this.#options.log.hasLease();
+    return this.#workers.moveToDeputy(placement);
   }
 
   #nodeWait(isStartRecorded: boolean): StepWait | null {

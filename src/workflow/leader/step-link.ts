@@ -1,5 +1,6 @@
 /** The channel between a leader and the workers that run steps for it. */
 import type { Members } from "../../model/commands/members.ts";
+import type { PublishedWorkflow } from "../../model/commands/published.ts";
 import {
   decodeAssignmentsAnswer,
   encodeAssignmentsAnswer,
@@ -57,6 +58,8 @@ export interface StepDependencies {
   readonly members: () => Members;
   /** Returns the nodes of which a commit needs a majority; none if the log is in a database. */
   readonly voters: () => readonly { readonly nodeId: string; readonly isConnected: boolean }[];
+  /** Returns the workflows that a member has published. */
+  readonly workflowsOf: (nodeId: string) => readonly PublishedWorkflow[];
   /** This node's replica id, while it leads. */
   readonly replicaId: () => number;
   readonly appliedIndex: () => number;

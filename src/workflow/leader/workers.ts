@@ -11,7 +11,12 @@
 
 import type { ActiveRun } from "../../machine/effects.ts";
 import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
-import type { NotStartedReason, StepReports } from "../../model/commands/step-messages.ts";
+import { isPublished, type PublishedWorkflow } from "../../model/commands/published.ts";
+import {
+  LEASE_MS_MAX,
+  type NotStartedReason,
+  type StepReports,
+} from "../../model/commands/step-messages.ts";
 import { invariant } from "../../util/assert.ts";
 import { ChurnSet } from "../../util/churn-map.ts";
 import type { TimerHandle } from "../../util/scheduler.ts";
@@ -60,6 +65,8 @@ const CHECK_INTERVAL_MS = 100;
 const REOFFER_MS = 100;
 /** Delay before warning about a step that waits for a label that no node has, in ms. */
 const WARN_MS = 5000;
+/** Replaces `LEASE_MS_MAX` for a log in a database, whose lease no broken connection shortens, and whose nodes may have to poll. */
+const DATABASE_LEASE_MS_MAX = 1000;
 /** Maximum number of warnings about steps without a key. A program may have a queue for each customer. */
 const KEY_WARNINGS_MAX = 100;
 
@@ -72,6 +79,8 @@ export class Workers {
   readonly #others = new Map<number, RemoteWorker>();
   /** This node's worker side, for attempts that outlive the term. It is addressed like a remote worker. Null until needed. */
   #own: RemoteWorker | null = null;
+  /** The workers to which a closing leader assigns its steps, each with its workflows. Otherwise empty. */
+  #deputies = new Map<StepWorker, readonly PublishedWorkflow[]>();
   readonly #queued = new WaitingSteps();
   /** Refused steps that found no other worker. They wait for `REOFFER_MS`, so that they are not offered and refused in a tight loop. */
   readonly #deferred = new Set<StepPlacement>();
@@ -132,6 +141,7 @@ export class Workers {
     this.#inherited.end();
     for (const worker of this.#others.values()) worker.end();
     this.#others.clear();
+    this.#deputies.clear();
     this.#own?.end();
     this.#own = null;
     this.#queued.clear();
@@ -179,6 +189,41 @@ export class Workers {
     return [...this.#others.values()].some(({ count, isDraining }) => count > 0 && isDraining);
   }
 
+  /** The other nodes that can become the leader. */
+  get electable(): RemoteWorker[] {
+    const others = [...this.#others.values()];
+    const voters = this.#voterIds();
+    return voters.length === 0 ? others : others.filter(({ nodeId }) => voters.includes(nodeId));
+  }
+
+  /** The other nodes that accept steps; none unless they can commit without this one. */
+  get staying(): RemoteWorker[] {
+    const open = [...this.#others.values()].filter(({ isOpen }) => isOpen);
+    const voters = this.#voterIds();
+    const votes = open.filter(({ nodeId }) => voters.includes(nodeId)).length;
+    return voters.length === 0 || 2 * votes > voters.length ? open : [];
+  }
+
+  get hasDeputies(): boolean {
+    return this.#deputies.size > 0;
+  }
+
+  /** Sets the deputies. Returns true if one of them is new, or has published more workflows. */
+  assignOnlyTo(workers: readonly RemoteWorker[]): boolean {
+    const { steps } = this.#options;
+    const before = this.#deputies;
+    this.#deputies = new Map(workers.map((one) => [one, steps?.workflowsOf(one.nodeId) ?? []]));
+    return [...this.#deputies].some(([one, { length }]) => length > (before.get(one)?.length ?? 0));
+  }
+
+  /** Returns true if a deputy can run the step, which then gives up any other worker. */
+  moveToDeputy(placement: StepPlacement): boolean {
+    const able = this.#deputiesFor(placement);
+    if (able.length === 0) return false;
+    if (placement.worker !== null && !able.includes(placement.worker)) this.#release(placement);
+    return true;
+  }
+
   /** Treats the attempts on a node that is gone as lost, and polls for its return. */
   lost(replicaId: number): void {
     this.#others.get(replicaId)?.lose();
@@ -191,7 +236,7 @@ export class Workers {
    */
   reported({ replicaId, reports }: StepReports): boolean {
     if (reports.length === 0) return this.#others.get(replicaId)?.signingOff() === true;
-    const worker = this.#others.get(replicaId) ?? this.#own;
+    const worker = replicaId === this.#own?.replicaId ? this.#own : this.#others.get(replicaId);
     for (const report of reports) {
       if (report.term === this.#term) worker?.attempts.get(attemptId(report))?.reported(report);
     }
@@ -357,6 +402,20 @@ export class Workers {
 
   // ---- private
 
+  #voterIds(): string[] {
+    const voters = this.#others.size === 0 ? [] : (this.#options.steps?.voters() ?? []);
+    return voters.map(({ nodeId }) => nodeId);
+  }
+
+  #deputiesFor({ runOn, task }: StepPlacement): StepWorker[] {
+    if (runOn === "leader") return [];
+    const { workflowName: name, workflowVersion: version } = task.slot.run;
+    return [...this.#deputies].flatMap(([worker, workflows]) => {
+      const hasLabel = typeof runOn === "string" || worker.hasLabel(runOn.label);
+      return hasLabel && isPublished(workflows, { name, version }) ? [worker] : [];
+    });
+  }
+
   /** Returns this node's worker side, which runs attempts for any leader. */
   #ownWorker(steps: StepDependencies, term: number): RemoteWorker {
     const { nodeId } = this.#options.self;
@@ -381,7 +440,11 @@ export class Workers {
       appliedIndex,
       leaderId,
       group: log.group,
-      leaseLeftMs: () => log.leaseLeftMs,
+      leaseLeftMs: () =>
+        Math.min(
+          log.leaseLeftMs,
+          log.database === undefined ? LEASE_MS_MAX : DATABASE_LEASE_MS_MAX,
+        ),
       onNews: () => {
         this.#assignWaiting();
       },
@@ -469,6 +532,10 @@ export class Workers {
     const { runOn, refusedBy } = placement;
     const local = this.#local;
     const mayTake = (worker: StepWorker): boolean => refusedBy?.has(worker) !== true;
+    if (this.#deputies.size > 0) {
+      const able = this.#deputiesFor(placement);
+      if (able.length > 0) return leastBusy(able.filter(mayTake));
+    }
     if (runOn === "leader") return local.hasCapacity ? local : null;
     const preferred =
       runOn === "auto" && local.hasCapacity ? this.busyTimes.prefer(placement) : null;

@@ -39,6 +39,14 @@ export interface AskingLeader {
   readonly replicaId: number;
 }
 
+/**
+ * Orders the senders of assignments, the later last. A node that was removed and has joined again has a higher replica id, and its leader
+ * treats it as a new worker.
+ */
+export function compareLeaders(one: AskingLeader, other: AskingLeader): number {
+  return one.term - other.term || one.replicaId - other.replicaId;
+}
+
 export interface AssignedAttemptOptions {
   readonly dependencies: AttemptDependencies;
   readonly assignment: StepAssignment;
@@ -117,6 +125,12 @@ export class AssignedAttempt implements AttemptOwner {
     return this.#end !== null;
   }
 
+  /** True if the function has returned or thrown, and this node's state does not show that yet. */
+  get hasUnappliedResult(): boolean {
+    const type = this.#end?.type;
+    return (type === "outcome" || type === "retry") && this.obsoleteSince === Infinity;
+  }
+
   /** The running time and latest heartbeat, for a description of the run. Null unless the step's function is running. */
   get progress(): AttemptProgress | null {
     return this.#attempt?.progress ?? null;
@@ -131,15 +145,18 @@ export class AssignedAttempt implements AttemptOwner {
    * True if the given assignment is this attempt's own, resent. `offer` numbers a leader's assignments to this worker, because an attempt
    * that was refused can be assigned again.
    */
-  isOf({ attempt, offer }: StepAssignment, term: number): boolean {
+  isOf({ attempt, offer }: StepAssignment, from: AskingLeader): boolean {
     const own = this.assignment;
-    return this.leader.term === term && own.attempt === attempt && own.offer === offer;
+    return (
+      compareLeaders(this.leader, from) === 0 && own.attempt === attempt && own.offer === offer
+    );
   }
 
   /** True if the given assignment was sent before this attempt's own, so that it is a delayed request to be ignored. */
-  isNewerThan({ attempt, offer }: StepAssignment, term: number): boolean {
+  isNewerThan({ attempt, offer }: StepAssignment, from: AskingLeader): boolean {
     const own = this.assignment;
-    if (this.leader.term !== term) return this.leader.term > term;
+    const order = compareLeaders(this.leader, from);
+    if (order !== 0) return order > 0;
     return own.attempt === attempt ? own.offer > offer : own.attempt > attempt;
   }
 

@@ -25,6 +25,7 @@ import {
   type StepAssignments,
   type StepReport,
 } from "../../model/commands/step-messages.ts";
+import type { LeaderKnown } from "../../model/state/replicated-log.ts";
 import { invariant } from "../../util/assert.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
@@ -40,6 +41,7 @@ import {
   type AskingLeader,
   AssignedAttempt,
   type AttemptDependencies,
+  compareLeaders,
 } from "./assigned-attempt.ts";
 
 interface AssignedStepsOptions extends AttemptDependencies {
@@ -99,6 +101,8 @@ export class AssignedSteps {
   #drains = 0;
   #checkTimer: TimerHandle | null = null;
   #leaderless: TimerHandle | null = null;
+  /** True once no leader has been known for `LEADERLESS_MS`. */
+  #isCutOff = false;
   #onDrained: (() => void)[] = [];
   #signingOff: Promise<void> | null = null;
   /** Progress of `stop`. `telling`: released attempts are still being reported. `over`: nothing is accepted or reported. */
@@ -129,7 +133,8 @@ export class AssignedSteps {
     const assignments = decodeStepAssignments(payload);
     const untilMs = this.#leaseTokens.untilOf(assignments);
     const { term, leaderId, replicaId } = assignments;
-    if (term >= (this.#asking?.term ?? 0)) this.#asking = { term, leaderId, replicaId };
+    if (compareLeaders(assignments, this.#asking ?? assignments) >= 0)
+      this.#asking = { term, leaderId, replicaId };
     for (const step of assignments.steps) this.#take(step, assignments, untilMs);
     const { self, bootId, payloadBytesMax } = this.#options;
     return encodeAssignmentsAnswer({
@@ -150,22 +155,25 @@ export class AssignedSteps {
   }
 
   /** Called when the leader changes. `leaderReplicaId` is 0 if no leader is known. */
-  ledBy({ term, leaderReplicaId }: { term: number; leaderReplicaId: number }): void {
+  ledBy({ term, leaderReplicaId, isPlanned }: Omit<LeaderKnown, "type">): void {
     const { scheduler } = this.#options;
     if (this.#leaderless !== null) scheduler.clearTimeout(this.#leaderless);
     this.#leaderless = null;
-    if (leaderReplicaId === 0 && this.#attempts.size > 0 && this.#stopped === "no") {
+    this.#isCutOff = false;
+    const isLost = leaderReplicaId === 0 && isPlanned !== true;
+    if (isLost && this.#attempts.size > 0 && this.#stopped === "no") {
       this.#leaderless = scheduler.setTimeout(() => {
         this.#leaderless = null;
+        this.#isCutOff = true;
         this.#releaseAll(this.#deposed());
       }, LEADERLESS_MS);
     }
-    if (leaderReplicaId === 0 && term === this.#term) this.#steppedDown();
+    if (isLost && term === this.#term) this.#steppedDown();
     const isSame = leaderReplicaId === this.#leaderId && term === this.#term;
     this.#term = Math.max(term, this.#term);
     if (leaderReplicaId === 0 || isSame) return;
     this.#leaderId = leaderReplicaId;
-    if (this.#reporter !== null && this.#reporter.leaderId !== leaderReplicaId) {
+    if (this.#reporter !== null && this.#reporter.leader.term < term) {
       this.#reporter.end();
       this.#reporter = null;
     }
@@ -320,7 +328,7 @@ export class AssignedSteps {
     // A stopped node cannot even report a refusal. The leader reassigns the step when it notices that this node is gone.
     if (this.#stopped === "over") return;
     const known = this.#attempts.get(step.runId, step.key);
-    if (known?.isNewerThan(step, from.term) === true) return;
+    if (known?.isNewerThan(step, from) === true) return;
     // The log says that the attempt runs here, and the leader asks for its result. If this process does not know the attempt, as after a
     // restart, it must not start it, because it may have run already.
     if (step.isPlaced) {
@@ -328,7 +336,7 @@ export class AssignedSteps {
       else this.#report(from, step, { what: UNKNOWN, tookMs: 0, onAcknowledged: () => {} });
       return;
     }
-    if (known?.isOf(step, from.term) === true) {
+    if (known?.isOf(step, from) === true) {
       known.resend();
       return;
     }
@@ -367,7 +375,9 @@ export class AssignedSteps {
     const { key, workflowId, attempt: number } = attempt.assignment;
     const refusal = refusalOf(slot, key, number);
     const operation = slot.executor?.operations.get(key);
-    if (attempt.leader.term < this.#term || attempt.isLate) attempt.refuse("late");
+    // The next leader's request can arrive before the news of its term.
+    const term = Math.max(this.#term, this.#asking?.term ?? 0);
+    if (attempt.leader.term < term || attempt.isLate) attempt.refuse("late");
     else if (this.#options.slotOf(workflowId) !== slot) attempt.refuse("over");
     else if (refusal !== null) attempt.refuse(refusal);
     else {
@@ -398,7 +408,7 @@ export class AssignedSteps {
   }
 
   #report(
-    { leaderId, replicaId, term }: AskingLeader,
+    leader: AskingLeader,
     { workflowId, runId, key, attempt, offer }: StepAssignment,
     {
       what,
@@ -408,10 +418,13 @@ export class AssignedSteps {
   ): void {
     if (this.#stopped === "over") return;
     const { group, link, scheduler } = this.#options;
-    if (this.#reporter?.leaderId !== leaderId) {
+    const { term, leaderId, replicaId } = leader;
+    if (this.#reporter === null || compareLeaders(leader, this.#reporter.leader) > 0) {
       this.#reporter?.end();
-      this.#reporter = new StepReporter({ group, link, scheduler, leaderId, replicaId });
+      this.#reporter = new StepReporter({ group, link, scheduler, term, leaderId, replicaId });
     }
+    // Nobody waits for this report, and it must not displace those for the later leader.
+    if (compareLeaders(leader, this.#reporter.leader) < 0) return onAcknowledged();
     const report = { workflowId, runId, key, attempt, term, offer, what, tookMs };
     this.#reporter.send(report, onAcknowledged);
   }
@@ -477,8 +490,14 @@ export class AssignedSteps {
 
   async #requestSignOff(): Promise<void> {
     const { scheduler } = this.#options;
-    while (await this.#mustStay())
+    while (this.#hasUnappliedResults() || (await this.#mustStay()))
       await new Promise<void>((resolve) => scheduler.setTimeout(resolve, SIGN_OFF_RETRY_MS));
+  }
+
+  /** A leader may go before it commits a result that it has acknowledged. The next one then asks this node for it. */
+  #hasUnappliedResults(): boolean {
+    if (this.#drains === 0 || this.#stopped !== "no" || this.#isCutOff) return false;
+    return [...this.#attempts].some((attempt) => attempt.hasUnappliedResult);
   }
 
   /** Asks the leader once whether it still needs this draining node. */
@@ -570,14 +589,10 @@ class LeaseTokens {
   }
 }
 
-interface StepReporterOptions {
+interface StepReporterOptions extends AskingLeader {
   readonly group: number;
   readonly link: StepLink;
   readonly scheduler: Scheduler;
-  /** Replica id of the leader that gets the reports. Another leader gets a new reporter. */
-  readonly leaderId: number;
-  /** This node's replica id, by which the leader tells which worker reports. */
-  readonly replicaId: number;
 }
 
 /** A report that is not acknowledged yet. */
@@ -609,8 +624,8 @@ class StepReporter {
     this.#options = options;
   }
 
-  get leaderId(): number {
-    return this.#options.leaderId;
+  get leader(): AskingLeader {
+    return this.#options;
   }
 
   /** Sends a report, and calls back when the leader has acknowledged it. */
