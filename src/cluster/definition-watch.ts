@@ -4,17 +4,19 @@
  *
  * The transfers end because each new leader can run strictly more of what is in use: if two nodes each miss a definition of the other,
  * leadership stays. Runs and nodes change meanwhile, so leadership moves at most once a minute of machine time, which is stored in the
- * state.
+ * state. That limit and the grace period do not apply to a *superset*: a node that has every definition of the leader, in use or not.
+ * No run can bring leadership back from it. Every worker is a superset of a node without workflows.
  */
 import type { WorkflowInUse } from "../machine/active-runs.ts";
-import {
-  isPublished,
-  type Published,
-  type PublishedWorkflow,
-} from "../model/commands/published.ts";
+import { isPublished, type PublishedWorkflow } from "../model/commands/published.ts";
+import { decodeAssignmentsAnswer, encodeStepAssignments } from "../model/commands/step-messages.ts";
+import { NO_BYTES } from "../raft/types.ts";
+import type { Transport } from "../transport/transport.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
+import { ONLY_GROUP } from "./form.ts";
 import { IntervalTimer } from "./interval-timer.ts";
+import { sendStepRequest } from "./leader-calls.ts";
 import { type PublishingGroup, publishCommand } from "./publishing.ts";
 import type { Leadership } from "./transfer.ts";
 
@@ -36,10 +38,18 @@ export interface DefinitionWatchOptions {
   readonly incarnation: number;
   readonly group: WatchedGroup;
   readonly leadership: Leadership;
+  readonly transport: Pick<Transport, "call">;
   /** Returns the workflows registered on this node; null while registration is incomplete. */
   readonly workflows: () => readonly PublishedWorkflow[] | null;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
+}
+
+/** A node that can run more than the leader. */
+interface Successor {
+  readonly nodeId: string;
+  readonly replicaId: number;
+  readonly isSuperset: boolean;
 }
 
 /** Interval between the leader's checks, in ms. */
@@ -48,8 +58,12 @@ const CHECK_INTERVAL_MS = 250;
 const MISSING_GRACE_MS = 5000;
 /** Minimum machine time between two transfers for missing definitions, in ms. */
 const BETWEEN_TRANSFERS_MS = 60_000;
-/** Time that steps in flight get to end before the transfer, in ms. */
-const DRAIN_MS = 10_000;
+/** Minimum time between two transfers by this node, in ms. */
+const BETWEEN_OWN_TRANSFERS_MS = 1000;
+/** Time that steps in flight get to end before the transfer, in ms. Longer ones continue under the next leader. */
+const DRAIN_MS = 700;
+/** Time that a successor gets to respond before the next one is asked too, in ms. */
+const HEAD_START_MS = 300;
 
 /** Transfers leadership, or warns, when the leader is missing definitions. */
 export class DefinitionWatch {
@@ -58,6 +72,9 @@ export class DefinitionWatch {
   /** Time since which each definition has been missing, by name and version. */
   #missingSince = new Map<string, number>();
   readonly #warned = new Set<string>();
+  #transferredAt = -Infinity;
+  /** Longer pauses for the successors that did not take over, in ms by replica id, because each transfer stops all steps. */
+  readonly #pauses = new Map<number, number>();
   #isBusy = false;
   #isStopped = false;
 
@@ -81,25 +98,28 @@ export class DefinitionWatch {
   }
 
   #check(): void {
-    const { group, leadership, logger } = this.#options;
+    const { group, leadership, logger, scheduler } = this.#options;
     const own = this.#options.workflows();
     if (this.#isBusy) return;
+    if (this.#pauses.size > 0) this.#pauses.delete(leadership.leader());
     if (!group.leads || own === null) {
       this.#missingSince.clear();
       return;
     }
     const inUse = [...group.workflowsInUse()];
-    const missing = this.#missingPastGrace(inUse.filter((workflow) => !isPublished(own, workflow)));
-    if (missing.length === 0 || !leadership.leads()) return;
-    const kept = inUse.filter((workflow) => isPublished(own, workflow));
-    const successor = this.#successor({ lacking: missing, kept, inUse });
-    if (successor === null) {
-      this.#warn(missing);
-      return;
-    }
-    if (group.machineTimeNow() - this.#lastTransfer() < BETWEEN_TRANSFERS_MS) return;
+    const lacking = inUse.filter((workflow) => !isPublished(own, workflow));
+    const overdue = this.#missingPastGrace(lacking);
+    if (lacking.length === 0 || !leadership.leads()) return;
+    const able = this.#successors(own, { lacking, overdue, inUse });
+    if (able.length === 0) this.#warn(overdue);
+    const isDue = group.machineTimeNow() - this.#lastTransfer() >= BETWEEN_TRANSFERS_MS;
+    const sinceMs = scheduler.now() - this.#transferredAt;
+    const successors = able.filter(
+      ({ isSuperset, replicaId }) => (isSuperset || isDue) && sinceMs >= this.#pauseMs(replicaId),
+    );
+    if (successors.length === 0) return;
     this.#isBusy = true;
-    this.#transferToVoter(successor, own)
+    this.#transfer(successors, own)
       .catch((error: unknown) => {
         logger.error({ err: error }, "leadership transfer failed");
       })
@@ -120,28 +140,65 @@ export class DefinitionWatch {
     });
   }
 
-  /** Picks a node that has a missing definition and all those in use that this node has. Prefers the most runs covered, then a voter. */
-  #successor(
-    of: Readonly<Record<"lacking" | "kept" | "inUse", readonly WorkflowInUse[]>>,
-  ): number | null {
-    const candidates = this.#options.leadership.candidates().flatMap((replicaId) => {
-      const has = this.#publishedBy(replicaId);
-      if (has === undefined) return [];
-      const isBetter = of.lacking.some((workflow) => isPublished(has.workflows, workflow));
-      const isNoWorse = of.kept.every((workflow) => isPublished(has.workflows, workflow));
-      if (!isBetter || !isNoWorse) return [];
-      const covered = of.inUse.filter((workflow) => isPublished(has.workflows, workflow));
-      const runs = covered.reduce((sum, workflow) => sum + workflow.runs, 0);
-      return [{ replicaId, runs }];
+  /** Returns the nodes that have a missing definition and all those in use that this node has: most runs covered first, then voters. */
+  #successors(
+    own: readonly PublishedWorkflow[],
+    of: Readonly<Record<"lacking" | "overdue" | "inUse", readonly WorkflowInUse[]>>,
+  ): Successor[] {
+    const { group, leadership } = this.#options;
+    const { members } = group.members();
+    const kept = of.inUse.filter((workflow) => isPublished(own, workflow));
+    const all = own.flatMap(({ name, versions }) => versions.map((version) => ({ name, version })));
+    const successors = leadership.candidates().flatMap((replicaId) => {
+      const nodeId = members.find((one) => one.replicaId === replicaId)?.nodeId;
+      if (nodeId === undefined) return [];
+      const published = group.published(nodeId)?.workflows ?? [];
+      const has = (one: Omit<WorkflowInUse, "runs">): boolean => isPublished(published, one);
+      const isSuperset = all.every(has);
+      if (!(isSuperset ? of.lacking : of.overdue).some(has) || !kept.every(has)) return [];
+      const runs = of.inUse.filter(has).reduce((sum, workflow) => sum + workflow.runs, 0);
+      return [{ nodeId, replicaId, isSuperset, runs }];
     });
-    const [best] = candidates.sort((one, other) => other.runs - one.runs);
-    return best?.replicaId ?? null;
+    return successors.sort((one, other) => other.runs - one.runs);
   }
 
-  #publishedBy(replicaId: number): Published | undefined {
-    const { group } = this.#options;
-    const member = group.members().members.find((one) => one.replicaId === replicaId);
-    return member === undefined ? undefined : group.published(member.nodeId);
+  /** Returns the first successor that responds and is not draining; null if there is none. */
+  async #firstOpen(successors: readonly Successor[]): Promise<Successor | null> {
+    const { scheduler } = this.#options;
+    const requests: Promise<Successor>[] = [];
+    const first = (): Promise<Successor | null> => Promise.any(requests).catch(() => null);
+    for (const successor of successors) {
+      requests.push(this.#assertOpen(successor));
+      const open = await new Promise<Successor | null>((resolve) => {
+        const timer = scheduler.setTimeout(() => resolve(null), HEAD_START_MS);
+        void first()
+          .then(resolve)
+          .finally(() => scheduler.clearTimeout(timer));
+      });
+      if (open !== null || this.#isStopped) return open;
+    }
+    return first();
+  }
+
+  /** Fetches a worker's status with an empty assignment. Term 0 keeps the worker from taking it for a request of its leader. */
+  async #assertOpen(successor: Successor): Promise<Successor> {
+    const none = { term: 0, leaderId: 0, replicaId: 0, appliedIndex: 0, contactLeftMs: 0 };
+    const payload = encodeStepAssignments({
+      ...none,
+      group: ONLY_GROUP,
+      quote: NO_BYTES,
+      steps: [],
+    });
+    const { nodeId } = successor;
+    const answer = await sendStepRequest(nodeId, { method: "steps", payload }, this.#options);
+    if (answer.type === "tooOld") return successor;
+    if (answer.type === "answered" && !decodeAssignmentsAnswer(answer.payload).isDraining)
+      return successor;
+    throw new Error(`${nodeId} is draining or does not respond`);
+  }
+
+  #pauseMs(replicaId: number): number {
+    return this.#pauses.get(replicaId) ?? BETWEEN_OWN_TRANSFERS_MS;
   }
 
   #lastTransfer(): number {
@@ -153,23 +210,35 @@ export class DefinitionWatch {
     return Math.max(...times) || -Infinity;
   }
 
-  async #transferToVoter(
-    successor: number,
+  async #transfer(
+    successors: readonly Successor[],
     workflows: readonly PublishedWorkflow[],
   ): Promise<void> {
-    const { group, leadership, logger, nodeId, incarnation } = this.#options;
+    const { group, leadership, logger, scheduler, nodeId, incarnation } = this.#options;
+    const successor = await this.#firstOpen(successors);
+    if (successor === null || this.#isStopped || !group.leads) return;
+    const { replicaId } = successor;
     logger.info(
-      { successor },
+      { successor: replicaId },
       "transferring leadership to a node that has the missing workflow definitions",
     );
-    const command = publishCommand({ nodeId, incarnation, workflows }, group);
-    const recorded = await group.proposeMember({ ...command, handsOver: true });
-    if (recorded?.outcome !== "published" || this.#isStopped) return;
+    if (!successor.isSuperset) {
+      const command = publishCommand({ nodeId, incarnation, workflows }, group);
+      const recorded = await group.proposeMember({ ...command, handsOver: true });
+      if (recorded?.outcome !== "published" || this.#isStopped) return;
+    }
     await group.drain(DRAIN_MS);
-    if (this.#isStopped) return;
-    await leadership.transfer(successor);
-    // Ends only this drain: a concurrent close or leave has its own.
-    group.endDrain();
+    try {
+      // The successor may have started to close during the drain.
+      if ((await this.#firstOpen([successor])) === null || this.#isStopped) return;
+      this.#pauses.set(replicaId, Math.min(4 * this.#pauseMs(replicaId), BETWEEN_TRANSFERS_MS));
+      await leadership.transfer(replicaId);
+      this.#pauses.delete(leadership.leader());
+    } finally {
+      this.#transferredAt = scheduler.now();
+      // Ends only this drain: a concurrent close or leave has its own.
+      group.endDrain();
+    }
   }
 
   #warn(missing: readonly WorkflowInUse[]): void {

@@ -59,7 +59,7 @@ function matches(
 
 describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
   test("a leader that is missing a run's version transfers leadership to the node that has it", async () => {
-    const at = await open(seed, { n1: [V2], n2: [V2], n3: [V1, V2] });
+    const at = await open(seed, { n1: [V2], n2: [V2], n3: [V1] });
     const run = await at.wait(at.node("n3").startWorkflow(V1, undefined, { workflowId: "one" }));
     await at.wait(run.signal("go"));
     const before = at.scheduler.now();
@@ -123,7 +123,7 @@ describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
   fullTest(
     "leadership moves because of definitions at most once a minute, even across leaders",
     async () => {
-      const at = await open(seed, { n1: [], n2: [V1], n3: [OTHER] });
+      const at = await open(seed, { n1: [V2], n2: [V1], n3: [OTHER] });
       const first = await at.wait(
         at.node("n2").startWorkflow(V1, undefined, { workflowId: "one" }),
       );
@@ -159,7 +159,7 @@ describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
     expect(two.workflowId).toBe("two");
   });
 
-  test("a step in flight finishes before leadership moves, and runs once", async () => {
+  test("a step in flight runs once when leadership moves", async () => {
     const starts: string[] = [];
     const slow = defineWorkflow({ name: "slow", version: 1 }, async (ctx): Promise<string> => {
       return ctx.step("work", async ({ attempt }) => {
