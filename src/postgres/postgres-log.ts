@@ -72,7 +72,7 @@ export function postgresLog(options: PostgresLogOptions): ExternalLog {
   const load = () => import("./open.ts");
   return Object.freeze<ExternalLog>({
     type: "postgres",
-    watchdogMs: options.lease === undefined ? WATCHDOG_MS : settings.leaseMs,
+    defaultWatchdogMs: () => (options.lease === undefined ? WATCHDOG_MS : settings.leaseMs),
     open: async (node) => (await load()).openNode(node, settings),
     restore: async (state, confirm) => (await load()).restoreInto(settings, state, confirm),
     read: async (use, signal) => (await load()).readLog(settings, use, signal),

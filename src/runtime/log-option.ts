@@ -19,8 +19,8 @@ export interface StateAt {
 /** A log outside of the node, as `postgresLog()` of `raftwork/postgres` returns it. */
 export interface ExternalLog {
   readonly type: "postgres";
-  /** @internal The default of `watchdog`. */
-  readonly watchdogMs: number;
+  /** @internal Returns the default of the option `watchdog`. */
+  defaultWatchdogMs(): number;
   /** @internal Opens a node. Its `dataDir` is "" if it has none. */
   open(node: OwnParts): Promise<NodeCore>;
   /** @internal Makes a state that of a new cluster. `confirm` gets a description of the target before anything is written. */

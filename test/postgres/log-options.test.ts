@@ -47,7 +47,7 @@ test.each([
   ["log", { log: url }],
   ["encryption", { encryption: { keyFile: "keys" } }],
   ["raftHost", { raftHost: "thread" }],
-  ["watchdog", { watchdog: "5s" }],
+  ["watchdog", { watchdog: "1s" }],
   ["cluster.join", { listen: { port: 0 }, cluster: { join: ["127.0.0.1:1"] } }],
   ["postgresLog.url", { log: postgresLog({ url: "postgres://app:hunter2@db:port/shop" }) }],
 ])("open refuses %s with a log in PostgreSQL", (field, options) =>

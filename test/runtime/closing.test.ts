@@ -1,7 +1,10 @@
 /** Goal: a node that closes under load flushes the writes in flight and reports no failure. Method: memory disk, virtual time. */
+
+import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { defineWorkflow, WorkflowRuntime } from "../../src/index.ts";
 import { temporaryDirectory } from "../support/directories.ts";
+import { deferred } from "../support/promises.ts";
 import { cases } from "../support/suite.ts";
 import { makeWorld, openNode, within } from "./virtual-node.ts";
 
@@ -44,4 +47,22 @@ test("a refused close leaves the node unchanged: signals still close it", async 
     await runtime.close();
   }
   expect(process.listenerCount("SIGTERM")).toBe(before);
+});
+
+test.each([
+  { drain: 0, own: undefined, expected: "aborted" },
+  { drain: 0, own: "1m", expected: "finished" },
+])("with drain $drain at open and $own at close, a step is $expected", async (row) => {
+  const [started, ended] = [deferred(), deferred()];
+  const dataDir = temporaryDirectory();
+  const runtime = await WorkflowRuntime.open({ dataDir, logLevel: "error", drain: row.drain });
+  const work = async ({ abortSignal: signal }) => {
+    started.resolve();
+    ended.resolve(await delay(200, "finished", { signal }).catch(() => "aborted"));
+  };
+  runtime.registerWorkflow("work", 1, async (ctx) => ctx.step("work", work));
+  const closed = started.promise.then(() => runtime.close({ drain: row.own }));
+  await runtime.startWorkflow("work");
+  await closed;
+  expect(await ended.promise).toBe(row.expected);
 });

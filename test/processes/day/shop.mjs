@@ -99,9 +99,9 @@ const calls = {
   remove: (member) => runtime.cluster.remove(member),
   runs: async (status) => {
     const runs = [];
-    for await (const { workflowId, workflowName } of runtime.listRuns({ status })) {
+    for (const { workflowId } of (await runtime.listRuns({ status }, { limit: 500 })).runs) {
       const error = status === "failed" && runtime.getRun(workflowId).waitForCompletion();
-      runs.push({ workflowId, workflowName, error: error && (await error.catch(String)) });
+      runs.push({ workflowId, error: error && (await error.catch(String)) });
     }
     return runs;
   },
