@@ -23,7 +23,7 @@ export type RunStatus =
  * Why a run needs attention.
  *
  * - `failed`: it has failed, was not dismissed, and no later run of its workflow id has started.
- * - `definition`: no node has its workflow registered.
+ * - `definition`: no node has its workflow registered, or the leader has lacked it for a minute.
  * - `blocked`: its function cannot continue on the node that answers.
  * - `paused`: a step with `whenExhausted: "pause"` has exhausted its attempts.
  * - `parked`: a step with `whenExhausted: "park"` has exhausted its attempts; or it has ended with `leftParked`, and neither `failed` nor
@@ -57,7 +57,7 @@ export interface RunSummary {
   /**
    * What an open run is waiting for on this node; null after it has ended.
    *
-   * - `definition`: no node has its workflow registered.
+   * - `definition`: no node has its workflow registered, or the leader has lacked it for a minute.
    * - `blocked`: its function cannot continue here; the node's log has the reason.
    * - `paused`: it is waiting for `resume`.
    * - `queue`: it is waiting in a queue and has not started executing.

@@ -13,6 +13,7 @@ import { decodeAssignmentsAnswer, encodeStepAssignments } from "../model/command
 import { NO_BYTES } from "../raft/types.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { Logger } from "../util/logger.ts";
+import { Overdue } from "../util/overdue.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import { ONLY_GROUP } from "./form.ts";
 import { IntervalTimer } from "./interval-timer.ts";
@@ -69,8 +70,7 @@ const HEAD_START_MS = 300;
 export class DefinitionWatch {
   readonly #options: DefinitionWatchOptions;
   readonly #checks: IntervalTimer;
-  /** Time since which each definition has been missing, by name and version. */
-  #missingSince = new Map<string, number>();
+  readonly #missing = new Overdue(MISSING_GRACE_MS);
   readonly #warned = new Set<string>();
   #transferredAt = -Infinity;
   /** Longer pauses for the successors that did not take over, in ms by replica id, because each transfer stops all steps. */
@@ -103,7 +103,7 @@ export class DefinitionWatch {
     if (this.#isBusy) return;
     if (this.#pauses.size > 0) this.#pauses.delete(leadership.leader());
     if (!group.leads || own === null) {
-      this.#missingSince.clear();
+      this.#missing.check([], scheduler.now());
       return;
     }
     const inUse = [...group.workflowsInUse()];
@@ -129,15 +129,10 @@ export class DefinitionWatch {
   }
 
   #missingPastGrace(missing: readonly WorkflowInUse[]): WorkflowInUse[] {
-    const now = this.#options.scheduler.now();
-    const before = this.#missingSince;
-    this.#missingSince = new Map(
-      missing.map((workflow) => [nameOf(workflow), before.get(nameOf(workflow)) ?? now]),
-    );
-    for (const name of this.#warned) if (!this.#missingSince.has(name)) this.#warned.delete(name);
-    return missing.filter((workflow) => {
-      return now - (this.#missingSince.get(nameOf(workflow)) ?? now) >= MISSING_GRACE_MS;
-    });
+    this.#missing.check(missing.map(nameOf), this.#options.scheduler.now());
+    const { keys } = this.#missing;
+    for (const name of this.#warned) if (!keys.has(name)) this.#warned.delete(name);
+    return missing.filter((workflow) => keys.has(nameOf(workflow)));
   }
 
   /** Returns the nodes that have a missing definition and all those in use that this node has: most runs covered first, then voters. */

@@ -59,7 +59,8 @@ export interface PreparedStart {
 
 /** The definitions that other nodes have published. */
 export interface RemoteDefinitions {
-  versionsOf(name: string): readonly number[];
+  /** "present" leaves out the members that have been unreachable for a minute. */
+  versionsOf(name: string, among?: "present"): readonly number[];
   /**
    * Has an encoded input validated by a node that has the definition.
    * @throws {ValidationError} when the input does not match the schema there.
@@ -69,6 +70,9 @@ export interface RemoteDefinitions {
    */
   prepare(workflow: WorkflowVersion, input: Uint8Array, bounds: CallBounds): Promise<PreparedStart>;
 }
+
+/** The part of the remote definitions that needs the transport, and so belongs to the host. */
+export type RemoteSchemas = Pick<RemoteDefinitions, "prepare">;
 
 /** Read access to the members and their published workflows. */
 export interface PublishedGroup extends Pick<MemberGroup, "members"> {
@@ -85,15 +89,11 @@ export interface RemoteRegistryOptions {
 }
 
 /** The definitions of other members. */
-export class RemoteRegistry implements RemoteDefinitions {
+export class RemoteRegistry implements RemoteSchemas {
   readonly #options: RemoteRegistryOptions;
 
   constructor(options: RemoteRegistryOptions) {
     this.#options = options;
-  }
-
-  versionsOf(name: string): readonly number[] {
-    return remoteVersions(name, this.#options);
   }
 
   async prepare(
@@ -135,14 +135,6 @@ export class RemoteRegistry implements RemoteDefinitions {
       (one, other) => Number(isConnected(other)) - Number(isConnected(one)),
     );
   }
-}
-
-/** Versions of a workflow that other members than `nodeId` have published. */
-export function remoteVersions(
-  name: string,
-  from: { readonly nodeId: string; readonly group: PublishedGroup },
-): readonly number[] {
-  return othersOf(from).flatMap((nodeId) => versionsAt(nodeId, name, from.group));
 }
 
 function othersOf(from: { readonly nodeId: string; readonly group: PublishedGroup }): string[] {

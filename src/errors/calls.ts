@@ -210,9 +210,14 @@ export class WorkflowNotRegisteredError extends RaftworkError {
   readonly code = "ERR_WORKFLOW_NOT_REGISTERED";
   readonly retryable = false;
 
-  constructor({ name, version }: { name: string; version: number | null }) {
+  /** `detail` is appended to the message. */
+  constructor({
+    name,
+    version,
+    detail = "",
+  }: { name: string; version: number | null; detail?: string }) {
     const which = version === null ? "in any version" : `in version ${version}`;
-    super(`Workflow ${JSON.stringify(name)} is not registered ${which}`);
+    super(`Workflow ${JSON.stringify(name)} is not registered ${which}${detail}`);
   }
 }
 

@@ -194,6 +194,7 @@ export class NodeCore {
     this.#reachability = reachabilityEvents({
       events: this.events,
       info: () => host.admin.info(),
+      onCheck: (info) => this.#group?.reader.deployedCode.check(info, this.scheduler.now()),
       scheduler: options.housekeeping ?? options.scheduler,
     });
   }
@@ -280,7 +281,13 @@ export class NodeCore {
 
   /** Workflows registered on other nodes; null for a standalone node. */
   get remoteDefinitions(): RemoteDefinitions | null {
-    return this.#host.remoteDefinitions;
+    const schemas = this.#host.remoteDefinitions;
+    return (
+      schemas && {
+        versionsOf: (name, among) => this.#group?.reader.deployedCode.versionsOf(name, among) ?? [],
+        prepare: (workflow, input, bounds) => schemas.prepare(workflow, input, bounds),
+      }
+    );
   }
 
   /** Cluster status and membership calls. */

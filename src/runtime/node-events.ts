@@ -263,6 +263,8 @@ const STARTING_CHECKS = 50;
 interface ReachabilityOptions {
   readonly events: EventHub<RuntimeEvents>;
   readonly info: () => ClusterInfo;
+  /** Receives the status that each check has read. */
+  readonly onCheck: (info: ClusterInfo) => void;
   readonly scheduler: Scheduler;
 }
 
@@ -270,12 +272,15 @@ interface ReachabilityOptions {
 export function reachabilityEvents({
   events,
   info,
+  onCheck,
   scheduler,
 }: ReachabilityOptions): IntervalTimer {
   /** Failed checks left before each member is reported; 0 once it has been. */
   let checksLeft = new Map<string, number>();
   const work = (): void => {
-    const { nodeId: ownId, members } = info();
+    const status = info();
+    onCheck(status);
+    const { nodeId: ownId, members } = status;
     const before = checksLeft;
     checksLeft = new Map();
     // The members disconnect from a node that has left.

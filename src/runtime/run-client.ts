@@ -571,9 +571,12 @@ function startable(
     });
   }
   const { name, version: defined } = workflow;
+  const details = definitionDetails(workflow);
+  // A caller that imports only the type of a definition passes `{ name, version }`.
+  if (details === undefined && Number.isInteger(defined)) return findByName(name, defined, source);
   const registered = source.registry.forCaller?.(workflow) ?? source.registry.get(name, defined);
   if (registered !== undefined && name === GRAPH_WORKFLOW) {
-    const onFailure = definitionDetails(workflow)?.onFailure;
+    const onFailure = details?.onFailure;
     return { type: "here", workflow: { ...registered, onFailure } };
   }
   if (registered !== undefined) {
@@ -581,12 +584,21 @@ function startable(
     return { type: "here", workflow: registered };
   }
   // The definition's schema is available here, even though another node will run it.
-  const details = definitionDetails(workflow);
   const versions = source.remoteDefinitions?.()?.versionsOf(name);
   if (details !== undefined && versions?.includes(defined) === true) {
     return { type: "here", workflow: { name, version: defined, ...details } };
   }
-  throw new WorkflowNotRegisteredError({ name, version: defined });
+  throw notRegistered({ name, version: defined }, source);
+}
+
+function notRegistered(
+  workflow: { name: string; version: number | null },
+  source: StartableSource,
+): WorkflowNotRegisteredError {
+  const detail = source.remoteDefinitions?.()
+    ? " on any member; register it on this node, or start a node that has it first"
+    : "";
+  return new WorkflowNotRegisteredError({ ...workflow, detail });
 }
 
 /** Has a node with the definition validate the input, and returns the schema's output. */
@@ -632,28 +644,27 @@ async function encodeForkInput(
   });
 }
 
-function findByName(
-  name: string,
-  version: number | undefined,
-  { registry, remoteDefinitions }: StartableSource,
-): Startable {
+function findByName(name: string, version: number | undefined, source: StartableSource): Startable {
+  const { registry, remoteDefinitions } = source;
   const at = remoteDefinitions?.() ?? null;
-  const others = at?.versionsOf(name) ?? [];
-  const newest = Math.max(registry.newest(name)?.version ?? 0, ...others);
-  const wanted = version ?? newest;
+  const newest = (among?: "present"): number =>
+    Math.max(registry.newest(name)?.version ?? 0, ...(at?.versionsOf(name, among) ?? []));
+  // A member that only restarts still counts. Otherwise an older version would get the input that is meant for the newest.
+  const wanted = version ?? (newest("present") || newest());
   const registered = registry.get(name, wanted);
   if (registered !== undefined) return { type: "here", workflow: registered };
-  if (at !== null && others.includes(wanted)) {
+  if (at?.versionsOf(name).includes(wanted)) {
     return { type: "elsewhere", at, workflow: { name, version: wanted } };
   }
-  throw new WorkflowNotRegisteredError({ name, version: version ?? null });
+  throw notRegistered({ name, version: version ?? null }, source);
 }
 
 // Update-with-start in two calls, where one command is not possible. It is retried if a run that it has found ends in between.
 
-/** True if nothing was written, because a node is too old for a start with an update, or the two are too large together. */
+/** True if nothing was written, because a node is too old for a start with an update or lacks its schema, or the two are too large. */
 function needsTwoCalls(error: unknown): boolean {
   if (error instanceof InvalidArgumentError) return error.field === UPDATE_IN_BODY;
+  if (error instanceof WorkflowNotRegisteredError) return true;
   return error instanceof UpgradeInProgressError || error instanceof PayloadTooLargeError;
 }
 

@@ -10,6 +10,7 @@ import type { RuntimeEvents } from "../api/events.ts";
 import { checkInterceptors, type Interceptor } from "../api/interceptors.ts";
 import { unwrapResult, unwrapUpdateResult } from "../api/run-handle.ts";
 import type { RunEnding, RunTarget, StartedUpdate, WorkflowService } from "../api/service.ts";
+import type { RemoteDefinitions } from "../cluster/remote-definitions.ts";
 import { CommandHandlers } from "../commands/command-handlers.ts";
 import { RaftworkError, RuntimeClosedError, TestStalledError } from "../errors/index.ts";
 import { PAYLOAD_BYTES_MAX, RETENTION } from "../model/base/limits.ts";
@@ -213,6 +214,23 @@ export class SimulatedCluster {
     get: (name, version) => this.#newest((registry) => registry.get(name, version)),
     newest: (name) => this.#newest((registry) => registry.newest(name)),
   };
+
+  /** The entry node's view of the other members, without the versions that a restart has removed and not yet published. */
+  get remoteDefinitions(): RemoteDefinitions | null {
+    const remote = this.entry.remoteDefinitions;
+    const deployed = [...this.members.values()].flatMap(({ workflows }) => workflows);
+    return (
+      remote && {
+        versionsOf: (name, among) =>
+          remote
+            .versionsOf(name, among)
+            .filter((version) =>
+              deployed.some((one) => one.name === name && one.version === version),
+            ),
+        prepare: (workflow, input, bounds) => this.during(remote.prepare(workflow, input, bounds)),
+      }
+    );
+  }
 
   /** Serves the test's calls. Time advances while one is awaited. */
   readonly service: WorkflowService = new Proxy({} as WorkflowService, {

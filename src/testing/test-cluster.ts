@@ -52,6 +52,7 @@ export class TestCluster extends RunClient implements AsyncDisposable {
     super({
       service: () => cluster.service,
       registry: cluster.registry,
+      remoteDefinitions: () => cluster.remoteDefinitions,
       ids: cluster.ids,
       callTimeoutMs: cluster.callTimeoutMs,
       payloadBytesMax: cluster.payloadBytesMax,

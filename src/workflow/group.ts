@@ -188,6 +188,8 @@ export class WorkflowGroup {
     const listener = this.#engineListener();
     this.#engine = this.#createEngine(listener);
     this.reader = new RunReader({
+      nodeId: options.nodeId,
+      logger: options.logger,
       group: log.group,
       applyLoop,
       runStatus: this.#engine.runStatus,

@@ -7,7 +7,7 @@ import type { CandidateSource } from "../../cluster/discovery/discoveries.ts";
 import { FIRST_REPLICA_ID, formAlone, ONLY_GROUP } from "../../cluster/form.ts";
 import type { HostWatchOptions } from "../../cluster/host-watch.ts";
 import { MachineWatch } from "../../cluster/machine-watch.ts";
-import type { RemoteDefinitions } from "../../cluster/remote-definitions.ts";
+import type { RemoteSchemas } from "../../cluster/remote-definitions.ts";
 import { aloneAdmin } from "../../cluster/standalone.ts";
 import { RuntimeClosedError } from "../../errors/index.ts";
 import { type CommandLevels, OWN_COMMAND_LEVELS } from "../../model/commands/command-levels.ts";
@@ -185,7 +185,7 @@ export class NodeHost implements RaftHost {
     return this.cluster?.stepLink ?? null;
   }
 
-  get remoteDefinitions(): RemoteDefinitions | null {
+  get remoteDefinitions(): RemoteSchemas | null {
     return this.cluster?.remoteDefinitions ?? null;
   }
 

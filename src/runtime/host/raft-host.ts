@@ -4,7 +4,7 @@
  */
 import type { HostAdmin } from "../../api/cluster.ts";
 import type { Catalog } from "../../cluster/cluster-group.ts";
-import type { RemoteDefinitions } from "../../cluster/remote-definitions.ts";
+import type { RemoteSchemas } from "../../cluster/remote-definitions.ts";
 import type { Members } from "../../model/commands/members.ts";
 import type { ReplicatedLog } from "../../model/state/replicated-log.ts";
 import type { HostFigures } from "../../replica/host-figures.ts";
@@ -54,7 +54,7 @@ export interface RaftHost {
   /** Connects leaders with the workers that run their steps; null for a standalone node. */
   readonly stepLink: StepLink | null;
   /** Workflows registered on other nodes; null for a standalone node, and before `start`. */
-  readonly remoteDefinitions: RemoteDefinitions | null;
+  readonly remoteDefinitions: RemoteSchemas | null;
   /** Cluster status and membership calls. */
   readonly admin: HostAdmin;
   /** Null without encryption. */

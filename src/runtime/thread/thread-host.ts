@@ -13,7 +13,7 @@ import type { ClusterGroup } from "../../cluster/cluster-group.ts";
 import type { Discoveries } from "../../cluster/discovery/discoveries.ts";
 import { ONLY_GROUP } from "../../cluster/form.ts";
 import { leaveBounds, removalTimeout, transferBounds } from "../../cluster/member-admin.ts";
-import { type RemoteDefinitions, remoteVersions } from "../../cluster/remote-definitions.ts";
+import type { RemoteSchemas } from "../../cluster/remote-definitions.ts";
 import { RuntimeClosedError } from "../../errors/index.ts";
 import type { Members } from "../../model/commands/members.ts";
 import { failureOf } from "../../model/failure.ts";
@@ -80,7 +80,7 @@ export class ThreadHost implements RaftHost {
   readonly #heartbeat: NodeJS.Timeout;
   readonly #cluster: ThreadCluster;
   #mirror: GroupMirror | null = null;
-  #remoteDefinitions: RemoteDefinitions | null = null;
+  #remoteDefinitions: RemoteSchemas | null = null;
   #stopping: Promise<void> | null = null;
 
   private constructor(options: ThreadHostOptions & HostDependencies, parts: OpenParts) {
@@ -153,7 +153,7 @@ export class ThreadHost implements RaftHost {
     return this.#parts.encryption;
   }
 
-  get remoteDefinitions(): RemoteDefinitions | null {
+  get remoteDefinitions(): RemoteSchemas | null {
     return this.#remoteDefinitions;
   }
 
@@ -166,7 +166,7 @@ export class ThreadHost implements RaftHost {
 
   async start(group: ClusterGroup): Promise<void> {
     const { thread, opened } = this.#parts;
-    const { catalog, nodeId } = this.#options;
+    const { catalog } = this.#options;
     const { channel } = thread;
     thread.map.update(group.members());
     const mirror = new GroupMirror({ group, catalog, channel });
@@ -178,7 +178,6 @@ export class ThreadHost implements RaftHost {
     if (!opened.isCluster) return;
     mirror.start();
     this.#remoteDefinitions = {
-      versionsOf: (name) => remoteVersions(name, { nodeId, group }),
       prepare: (workflow, input, { timeoutMs, abortSignal }) =>
         channel.call("prepare", { workflow, input, timeoutMs }, abortSignal),
     };

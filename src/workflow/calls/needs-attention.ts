@@ -1,6 +1,6 @@
 /**
  * NeedsAttention finds the runs that need an operator's attention, and why. It combines the state (failed runs, steps that keep failing)
- * with this node's view (blocked runs, definitions that no node has). Each request creates its own instance.
+ * with this node's view (blocked runs, missing definitions). Each request creates its own instance.
  *
  * Caveat: a run that is blocked only on another node is not detected.
  */
@@ -22,10 +22,12 @@ import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 import type { RunStatusReader } from "../cache/run-status.ts";
 import type { DeadLettersNote } from "../execution/executor.ts";
+import type { DeployedCode } from "./deployed-code.ts";
 
 export interface NeedsAttentionOptions {
   readonly machine: Machine;
   readonly runStatus: RunStatusReader;
+  readonly deployedCode: DeployedCode;
   /** Returns the command of an ended run's last event. */
   readonly lastCommand: (run: RunView) => Command;
 }
@@ -35,14 +37,17 @@ const NO_VALUE = new Uint8Array(0);
 /** Serves one request only, because the constructor takes a snapshot of the missing definitions and the troubled schedules. */
 export class NeedsAttention {
   readonly #options: NeedsAttentionOptions;
-  /** Definitions in use that no node has registered, in the format of `definitionOf`. */
+  /** Definitions in use that no node has registered, or that the leader has lacked for a minute, in the format of `definitionOf`. */
   readonly #missing: ReadonlySet<string>;
   /** The runs with the reason "schedule", each with its explanation: runs that make a schedule skip, and schedules whose starts fail. */
   readonly #blocking = new Map<ActiveRun, string>();
 
   constructor(options: NeedsAttentionOptions) {
     this.#options = options;
-    this.#missing = missingDefinitions(options);
+    this.#missing = new Set([
+      ...missingDefinitions(options),
+      ...options.deployedCode.lackedByLeader,
+    ]);
     for (const [schedule, workflowId] of options.machine.troubled.blockedSchedules) {
       const run = options.machine.activeRun(workflowId);
       if (run !== undefined)
@@ -99,7 +104,8 @@ export class NeedsAttention {
   rootCauseOf(run: RunView, reason: LookReason | null): string | null {
     if (reason === null) return null;
     if (reason === "definition" || reason === "blocked") {
-      const blockingError = this.#options.runStatus.blockingError(run);
+      const { deployedCode, runStatus } = this.#options;
+      const blockingError = deployedCode.blockingError(run) ?? runStatus.blockingError(run);
       return blockingError === null ? null : `${blockingError.name}: ${blockingError.message}`;
     }
     if (reason === "parked" && run.status !== "running")
@@ -146,7 +152,9 @@ export class NeedsAttention {
       if (exhausted.has(run)) counts.paused -= 1;
       else if (retrying.has(run)) counts.retrying -= 1;
     };
-    for (const run of runStatus.blockedRuns()) countFor("blocked", run);
+    for (const run of runStatus.blockedRuns()) {
+      if (!this.#missing.has(definitionOf(run))) countFor("blocked", run);
+    }
     if (this.#missing.size > 0) {
       for (const used of machine.workflowsInUse()) {
         if (this.#missing.has(`${used.version} ${used.name}`)) counts.definition += used.runs;

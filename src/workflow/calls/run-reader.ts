@@ -84,11 +84,13 @@ import { decodeWithoutTypes, encodePayload } from "../../model/values/payload-co
 import { joinedPayload, type VariablePart } from "../../model/variable-value.ts";
 import { invariant } from "../../util/assert.ts";
 import { addAssignment } from "../../util/assignments.ts";
+import type { Logger } from "../../util/logger.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { RunMatch } from "../../util/search-text.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 import type { ApplyLoop } from "../apply/apply-loop.ts";
 import type { RunInspection, RunStatusReader } from "../cache/run-status.ts";
+import { DeployedCode } from "./deployed-code.ts";
 import { indexedRows, loadIndex } from "./indexed-reads.ts";
 import { NeedsAttention } from "./needs-attention.ts";
 import { textMatcher } from "./text-search.ts";
@@ -105,6 +107,8 @@ export interface RunStatusSummary extends RunSummary {
 export type EventVisitor = (event: RunEvent) => void;
 
 interface RunReaderOptions {
+  readonly nodeId: string;
+  readonly logger: Logger;
   readonly group: number;
   readonly applyLoop: ApplyLoop;
   readonly runStatus: RunStatusReader;
@@ -133,12 +137,14 @@ const SLICE_MS = 5;
 
 /** Reads runs from this node's state as it is. A caller that needs current data catches up first (`CallContext.read`). */
 export class RunReader {
+  readonly deployedCode: DeployedCode;
   readonly #options: RunReaderOptions;
   /** Time at which a search last started or resumed, from which `SLICE_MS` is measured. */
   #sliceStartedAt = 0;
 
   constructor(options: RunReaderOptions) {
     this.#options = options;
+    this.deployedCode = new DeployedCode({ ...options, machine: () => options.applyLoop.machine });
   }
 
   /** The applied state, for the reads that only the server makes. A snapshot replaces it, so it must not be kept across an `await`. */
@@ -272,12 +278,13 @@ export class RunReader {
         }
       }
     }
-    const blockingError = isRunning ? inspection.blockingError : null;
+    const lacking = this.deployedCode.blockingError(run);
+    const blockingError = isRunning ? (lacking ?? inspection.blockingError) : null;
     const initial = start?.type === "RunStart" ? start : null;
     return {
       summary: {
         ...this.summaryOf(run),
-        waitingFor: isRunning ? inspection.waitingFor : null,
+        waitingFor: isRunning ? (this.#leaderWaitsFor(run) ?? inspection.waitingFor) : null,
       },
       blockedBy: blockingError === null ? null : `${blockingError.name}: ${blockingError.message}`,
       queue: queueEntryOf(applyLoop.machine.activeRun(workflowId), runNumber)?.queue ?? null,
@@ -514,10 +521,15 @@ export class RunReader {
     return { waitingBehind: { queuedRuns, mapItems, scheduleId } };
   }
 
+  #leaderWaitsFor(run: RunView): "definition" | null {
+    return this.deployedCode.blockingError(run) && "definition";
+  }
+
   #needsAttention(): NeedsAttention {
     const { applyLoop, runStatus } = this.#options;
     const lastCommand = (run: RunView): Command => this.lastCommand(run);
-    return new NeedsAttention({ machine: applyLoop.machine, runStatus, lastCommand });
+    const { deployedCode } = this;
+    return new NeedsAttention({ machine: applyLoop.machine, runStatus, deployedCode, lastCommand });
   }
 
   /** Returns the row that a listing has for a run. */
@@ -537,7 +549,8 @@ export class RunReader {
       workflowName,
       workflowVersion,
       status,
-      waitingFor: status === "running" ? runStatus.waitingFor(run) : null,
+      waitingFor:
+        status === "running" ? (this.#leaderWaitsFor(run) ?? runStatus.waitingFor(run)) : null,
       pausedAt: pause?.machineTime ?? null,
       pauseReason: pause?.reason ?? null,
       needsLook,

@@ -91,9 +91,12 @@ export class RunWaits {
 
   /** Builds the error for a wait that timed out. If the run is blocked on this node, the error says why. */
   #timedOut(target: RunTarget, timeoutMs: number): WaitTimeoutError {
-    const { applyLoop, engine } = this.#context.parts;
+    const { applyLoop, engine, reader } = this.#context.parts;
     const run = applyLoop.machine.targetRun(target);
-    const standstill = run === undefined ? null : engine.runStatus.blockingError(run);
+    const standstill =
+      run === undefined
+        ? null
+        : (reader.deployedCode.blockingError(run) ?? engine.runStatus.blockingError(run));
     return new WaitTimeoutError({ workflowId: target.workflowId, timeoutMs, standstill });
   }
 

@@ -1,0 +1,31 @@
+// Goal: nodes with different workflows share a PostgreSQL schema. Method: runtimes in this process, on a real server and in real time.
+import { defineWorkflow, WorkflowRuntime } from "raftwork";
+import { postgresLog } from "raftwork/postgres";
+import { expect, test } from "vitest";
+import { PostgresServer } from "../support/postgres.ts";
+import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
+import { EVENTUALLY } from "../support/waiting.ts";
+
+const consumer = defineWorkflow({ name: "consumer", version: 1 }, async (ctx) => ctx.sleep("1d"));
+const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) => ctx.sleep(1));
+
+test("a web process hands over to a worker, and a second service is told to use its own schema", async () => {
+  await using server = await PostgresServer.start();
+  const url = await server.createDatabase();
+  const lines: LogLine[] = [];
+  const open = (nodeId: string, workflows: (typeof order)[], logger = recordingLogger([])) =>
+    WorkflowRuntime.open({ log: postgresLog({ url, lease: "2m" }), nodeId, workflows, logger });
+  await using web = await open("web", []);
+  await using worker = await open("worker", [consumer]);
+  const byName = { name: "consumer", version: 1 } as typeof consumer;
+  await expect.poll(() => web.startWorkflow(byName), EVENTUALLY).toBeDefined();
+  await expect.poll(() => worker.cluster.info().leaderNodeId, EVENTUALLY).toBe("worker");
+
+  await using shop = await open("shop", [order], recordingLogger(lines));
+  const run = await shop.startWorkflow(order);
+  const fix = expect.stringContaining("a schema for each service");
+  await expect
+    .poll(() => run.describe(), { timeout: 180_000, interval: 500 })
+    .toMatchObject({ needsLook: "definition", blockedBy: fix });
+  expect(lines.filter(({ level }) => level === "error")).toMatchObject([{ fields: { fix } }]);
+}, 300_000);
