@@ -4,6 +4,7 @@
  */
 
 import { LEVELS } from "../model/base/levels.ts";
+import type { PartialRetention } from "../model/base/limits.ts";
 import { levelOfAll, type Members } from "../model/commands/members.ts";
 import type { PublishedWorkflow } from "../model/commands/published.ts";
 import type { ConfState } from "../raft/types.ts";
@@ -21,6 +22,7 @@ import { raftLeadership } from "./transfer.ts";
 interface ClusterJobsOptions extends MembershipOptions {
   /** Returns the workflows registered on this node. */
   readonly workflows: () => readonly PublishedWorkflow[];
+  readonly retention: () => PartialRetention;
   readonly group: ClusterGroup;
   readonly transport: Transport;
   readonly leaderNodeId: () => string | null;

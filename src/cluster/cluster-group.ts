@@ -2,6 +2,7 @@
  * The cluster layer's view of this node's workflows. They may run in another thread, so changes return promises, and synchronous reads may
  * be slightly stale.
  */
+import type { PartialRetention } from "../model/base/limits.ts";
 import type { PublishedWorkflow } from "../model/commands/published.ts";
 import type { Forwarded } from "../workflow/calls/leader-link.ts";
 import type { StepEndpoint } from "../workflow/leader/step-link.ts";
@@ -28,6 +29,8 @@ export interface ClusterGroup extends WatchedGroup {
 export interface Catalog {
   /** Returns the names and versions to publish, in ascending order. */
   published(): readonly PublishedWorkflow[];
+  /** Returns this node's option `retention`, which is published with them. */
+  retention(): PartialRetention;
   /** Validates the input of a start for another node. Request and answer are encoded; see remote-definitions.ts. */
   prepare(request: Uint8Array): Promise<Uint8Array>;
 }

@@ -1,10 +1,15 @@
 /** Requests and responses between nodes, and their encoding. */
 
 import { raftwork } from "../gen/raftwork.js";
+import type { PartialRetention } from "../model/base/limits.ts";
 import { commandLevelFromWire } from "../model/commands/command-levels.ts";
 import { failureFromWire, failureToWire } from "../model/commands/failure-wire.ts";
 import { LABELS } from "../model/commands/members.ts";
-import { PUBLISHED_WORKFLOWS, type PublishedWorkflow } from "../model/commands/published.ts";
+import {
+  PUBLISHED_WORKFLOWS,
+  type PublishedWorkflow,
+  RETENTION_CODEC,
+} from "../model/commands/published.ts";
 import {
   list,
   type MessageCodec,
@@ -137,6 +142,7 @@ export interface PublishRequest {
   readonly labels?: readonly string[] | undefined;
   readonly votersMax?: number | undefined;
   readonly workflows: readonly PublishedWorkflow[];
+  readonly retention?: PartialRetention | undefined;
 }
 
 /** Outcome of a publish request. */
@@ -331,6 +337,7 @@ export const PUBLISH_CODEC: MessageCodec<PublishRequest> = messageCodec(
     labels: LABELS,
     votersMax: optional(uint32),
     workflows: PUBLISHED_WORKFLOWS,
+    retention: optional(RETENTION_CODEC),
   },
 );
 

@@ -1,9 +1,10 @@
 /**
- * Publishing: each member reports its workflows with their retention, its labels, `votersMax` and command level whenever the replicated
+ * Publishing: each member reports its workflows, retention, labels, `votersMax` and command level whenever the replicated
  * state differs from them. The leader writes the report to the log, so that every node, including a future leader, knows it.
  */
 
 import { LEVELS } from "../model/base/levels.ts";
+import type { PartialRetention } from "../model/base/limits.ts";
 import type { MemberPublish } from "../model/commands/command.ts";
 import { haveSameOptions, levelOfAll, type Member } from "../model/commands/members.ts";
 import {
@@ -38,6 +39,7 @@ export interface PublisherOptions {
   readonly votersMax?: number | undefined;
   /** Returns the workflows that this node can currently run. */
   readonly workflows: () => readonly PublishedWorkflow[];
+  readonly retention: () => PartialRetention;
   readonly group: PublishingGroup;
   readonly transport: Pick<Transport, "call">;
   /** Returns the leader's node id, if it is known and remote. */
@@ -117,7 +119,15 @@ export class Publisher {
 
   #request(): PublishRequest {
     const { nodeId, incarnation, commandLevel, labels, votersMax, workflows } = this.#options;
-    return { nodeId, incarnation, commandLevel, labels, votersMax, workflows: workflows() };
+    return {
+      nodeId,
+      incarnation,
+      commandLevel,
+      labels,
+      votersMax,
+      workflows: workflows(),
+      retention: this.#options.retention(),
+    };
   }
 }
 
@@ -173,16 +183,27 @@ function hasMemberChanged(request: PublishRequest, member: Member, group: Member
 
 /** Returns the command that publishes a member's workflows, as far as all members can store them. */
 export function publishCommand(
-  { nodeId, incarnation, workflows }: Pick<PublishRequest, "nodeId" | "incarnation" | "workflows">,
+  { nodeId, incarnation, workflows, retention }: Omit<PublishRequest, "commandLevel">,
   group: Pick<MemberGroup, "members">,
 ): MemberPublish {
   const level = levelOfAll(group.members().members);
-  return { type: "MemberPublish", nodeId, incarnation, workflows: publishedAt(level, workflows) };
+  return {
+    type: "MemberPublish",
+    nodeId,
+    incarnation,
+    workflows: publishedAt(level, workflows),
+    retention: level >= LEVELS.storedRetention ? retention : undefined,
+  };
 }
 
 function haveWorkflowsChanged(request: PublishRequest, group: PublishingGroup): boolean {
-  const { nodeId, incarnation, workflows } = publishCommand(request, group);
+  const { nodeId, incarnation, workflows, retention } = publishCommand(request, group);
   const known = group.published(nodeId);
   if (known?.incarnation !== incarnation) return true;
+  if (retention !== undefined) {
+    const { ageMs, endedRunsMax } = known.retention ?? {};
+    if (!known.retention || ageMs !== retention.ageMs || endedRunsMax !== retention.endedRunsMax)
+      return true;
+  }
   return JSON.stringify(known.workflows) !== JSON.stringify(workflows);
 }

@@ -13,6 +13,7 @@ import {
 } from "../errors/index.ts";
 import { raftwork } from "../gen/raftwork.js";
 import { LEVELS } from "../model/base/levels.ts";
+import type { PartialRetention } from "../model/base/limits.ts";
 import type { Failure } from "../model/commands/command.ts";
 import { COMMAND_LEVEL } from "../model/commands/command-levels.ts";
 import { failureFromWire, failureToWire } from "../model/commands/failure-wire.ts";
@@ -151,9 +152,11 @@ function versionsAt(nodeId: string, name: string, group: PublishedGroup): readon
 export function localCatalog(options: {
   readonly registry: Registry;
   readonly payloadBytesMax: number;
+  readonly retention: PartialRetention;
 }): Catalog {
   return {
     published: () => options.registry.published(),
+    retention: () => options.retention,
     prepare: async (request) => handlePrepare(request, options),
   };
 }

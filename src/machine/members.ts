@@ -135,9 +135,10 @@ function publish(command: MemberPublish, changes: BatchChanges): MemberResult {
   if (member === undefined) return result("unknown", 0);
   const { replicaId } = member;
   if (incarnation !== member.incarnation) return result("stale", replicaId);
-  const before = readPublished(nodeId, changes)?.handedOverAt ?? 0;
-  const handedOverAt = handsOver ? changes.machineTime : before;
-  const encoded = PUBLISHED_CODEC.encode({ incarnation, workflows, handedOverAt });
+  const before = readPublished(nodeId, changes);
+  const handedOverAt = handsOver ? changes.machineTime : (before?.handedOverAt ?? 0);
+  const retention = command.retention ?? before?.retention;
+  const encoded = PUBLISHED_CODEC.encode({ incarnation, workflows, handedOverAt, retention });
   changes.putReadable(publishedKey(nodeId), encoded);
   return result("published", replicaId);
 }

@@ -267,6 +267,7 @@ export class PostgresHost implements RaftHost {
       commandLevel: COMMAND_LEVEL,
       labels: labels?.slice(0, LABELS_MAX),
       workflows: () => catalog.published(),
+      retention: () => catalog.retention(),
       get incarnation(): number {
         return heartbeat.replicaId;
       },

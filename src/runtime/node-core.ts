@@ -17,7 +17,7 @@ import { CommandHandlers } from "../commands/command-handlers.ts";
 import { COMMAND_NAME, commandWorkflow } from "../commands/command-run.ts";
 import { InvalidArgumentError, RuntimeClosedError } from "../errors/index.ts";
 import { LEVELS } from "../model/base/levels.ts";
-import type { HistoryLimits, Retention } from "../model/base/limits.ts";
+import type { HistoryLimits, PartialRetention } from "../model/base/limits.ts";
 import { assertWellFormed } from "../model/base/names.ts";
 import { levelOfAll, NO_MEMBERS, votersMaxOf } from "../model/commands/members.ts";
 import type { RunName } from "../model/state/state-keys.ts";
@@ -97,7 +97,7 @@ export interface NodeCoreOptions extends Omit<NodeHostOptions, "labels"> {
   /** Handlers for broadcast commands. @defaultValue none */
   readonly commands?: CommandHandlers | undefined;
   readonly execution: ExecutionOptions;
-  readonly retention: Retention;
+  readonly retention: PartialRetention;
   /** The node closes it on shutdown. @defaultValue none */
   readonly guard?: CloseableGuard | undefined;
   /** Refreshes the keys of an encrypted node while it is open. @defaultValue none */
@@ -212,7 +212,7 @@ export class NodeCore {
     let core: NodeCore | null = null;
     let failure: unknown = null;
     const host = await openHost({
-      catalog: localCatalog({ registry, payloadBytesMax }),
+      catalog: localCatalog({ registry, payloadBytesMax, retention: options.retention }),
       onFatal: (error) => {
         failure ??= error;
         if (core !== null) core.#fail(error);

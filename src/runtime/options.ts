@@ -11,8 +11,7 @@ import {
   COMMAND_EXTRA_BYTES,
   HISTORY_LIMITS,
   PAYLOAD_BYTES_MAX,
-  RETENTION,
-  type Retention,
+  type PartialRetention,
 } from "../model/base/limits.ts";
 import { assertWellFormed } from "../model/base/names.ts";
 import { checkLimits, type ReplicaLimits } from "../replica/options.ts";
@@ -166,7 +165,7 @@ export interface RuntimeOptions<L = Logger> {
    * @defaultValue none
    */
   labels?: readonly string[] | undefined;
-  /** How long ended runs are retained. Their workflow ids stay taken until they are deleted. */
+  /** How long ended runs are retained. Their workflow ids stay taken until they are deleted. The highest values among the members apply, and are stored: removing the option does not lower them. */
   retention?: RetentionOptions | undefined;
   /**
    * Maximum encoded size of one value, 1 KiB to 64 MiB. Set the same on every node. A change can block a run that a release before 0.5.0
@@ -237,7 +236,7 @@ export interface CheckedOptions extends HostChoice {
   /** Logger for audit lines, which record who changed what over HTTP. */
   readonly auditLogger: Logger;
   readonly execution: ExecutionOptions;
-  readonly retention: Retention;
+  readonly retention: PartialRetention;
   readonly limits: ReplicaLimits;
   readonly turnTimeoutMs: number;
   readonly onStuckTurn: "report" | "exit";
@@ -468,11 +467,12 @@ function checkTurnTimeout(input: Duration): number {
   });
 }
 
-function checkRetention(input: RuntimeOptions["retention"]): Retention {
+function checkRetention(input: RuntimeOptions["retention"]): PartialRetention {
   const { age, runs } = optionsObject("retention", input, { known: ["age", "runs"] });
   return {
-    ageMs: age === undefined ? RETENTION.ageMs : parseDuration(age, "retention.age"),
-    endedRunsMax: checkCount("retention.runs", runs ?? RETENTION.endedRunsMax),
+    ageMs: age === undefined ? undefined : parseDuration(age, "retention.age"),
+    endedRunsMax:
+      runs === undefined || runs === null ? undefined : checkCount("retention.runs", runs),
   };
 }
 

@@ -11,7 +11,7 @@ import type { WorkflowInUse } from "../machine/active-runs.ts";
 import type { MemberResult, RunEndedEffect } from "../machine/effects.ts";
 import { Machine, type RunView } from "../machine/machine.ts";
 import { LEVELS } from "../model/base/levels.ts";
-import type { Retention } from "../model/base/limits.ts";
+import type { PartialRetention } from "../model/base/limits.ts";
 import { encodeCommand, type MemberChange } from "../model/commands/command.ts";
 import type { CommandLevels } from "../model/commands/command-levels.ts";
 import type { Hold } from "../model/commands/hold.ts";
@@ -92,7 +92,7 @@ interface WorkflowGroupOptions {
   readonly settings: EngineSettings;
   /** Returns the client with which a step's code starts and signals other runs. @defaultValue none: using it throws */
   readonly client?: (() => InnerClient) | undefined;
-  readonly retention: Retention;
+  readonly retention: PartialRetention;
   /** Scheduler for background work: sweeps and scans. */
   readonly housekeeping: Scheduler;
   /** Longest time that changed rows stay in the overlay before a save, in ms. @defaultValue 100 */
@@ -210,6 +210,7 @@ export class WorkflowGroup {
       machine: () => applyLoop.machine,
       proposals: this.#proposals,
       registry: options.registry,
+      nodeId: options.nodeId,
       retention: options.retention,
       logger: options.logger,
       ids: options.ids,
@@ -369,6 +370,7 @@ export class WorkflowGroup {
       const owner: ProposalOwner = {
         proposalSettled: (outcome) => {
           const result = outcome.type === "committed" ? outcome.result : null;
+          if (command.type === "MemberPublish") this.#backgroundJobs.retention.stored.maybeStore();
           resolve(result?.type === "member" ? result : null);
         },
       };
@@ -598,6 +600,8 @@ export class WorkflowGroup {
         this.#logHold();
         this.#engine.leads(term, this.hold !== null);
         this.#backgroundJobs.leads(term);
+        // A cluster stores it when a member publishes, because its first entry must be the founder's join.
+        if (!this.#options.link) this.#backgroundJobs.retention.stored.maybeStore();
         this.#verdicts.leads();
         for (const used of this.workflowsInUse()) this.#loadOlderGraphs(used);
       },

@@ -131,8 +131,8 @@ function expectFit(options: ReturnType<typeof checkOptions>): void {
     options.callTimeoutMs,
     options.lockTimeoutMs,
     options.watchdogMs,
-    retention.ageMs,
-    retention.endedRunsMax,
+    retention.ageMs ?? 0,
+    retention.endedRunsMax ?? 0,
     execution.idleEvictionMs,
   ];
   expect(numbers.filter((number) => !(Number.isSafeInteger(number) && number >= 0))).toEqual([]);

@@ -564,7 +564,7 @@ describe("options", () => {
         maxResidentRuns: 10_000,
         historyLimits: { historyEventsMax: 50_000, historyBytesMax: 50 * 1024 * 1024 },
       },
-      retention: { ageMs: 7 * 86_400_000, endedRunsMax: 100_000 },
+      retention: { ageMs: undefined, endedRunsMax: undefined },
       turnTimeoutMs: 10_000,
       onStuckTurn: "report",
       callTimeoutMs: 10_000,

@@ -95,4 +95,6 @@ export const LEVELS = {
   corrections: 7,
   /** A child may be adopted while its fork is partly deleted. Older members stop at the missing events. */
   partlyDeletedForks: 7,
+  /** `Retire.retention` and `MemberPublish.retention`. Until then, the leader's own option applies. */
+  storedRetention: 7,
 } as const;

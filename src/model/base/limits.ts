@@ -83,6 +83,9 @@ export interface Retention {
   readonly endedRunsMax: number;
 }
 
+/** The values that a node's option sets, or that the state stores. */
+export type PartialRetention = { readonly [Name in keyof Retention]?: number | undefined };
+
 /** Defaults of the option `retention`: 7 days, 100,000 ended runs. */
 export const RETENTION: Retention = Object.freeze({
   ageMs: 7 * 24 * 3_600_000,

@@ -124,12 +124,13 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [7, LEVELS.corrections],
     ]),
   ],
-  // Retire: held, kept.
+  // Retire: held, kept, retention.
   [
     23,
     new Map([
       [4, 2],
       [5, LEVELS.raisedRetention],
+      [6, LEVELS.storedRetention],
     ]),
   ],
   // MemberJoin: labels, voters_max, founders.
@@ -141,6 +142,8 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [8, LEVELS.founders],
     ]),
   ],
+  // MemberPublish: retention.
+  [26, new Map([[5, LEVELS.storedRetention]])],
   // Send: keeps_child, known_at, facts.
   [
     30,

@@ -1,9 +1,16 @@
-/** The workflow versions that each member has published as runnable. */
+/** The workflow versions that each member has published as runnable, and its retention. */
 
 import { raftwork } from "../../gen/raftwork.js";
 import { LEVELS } from "../base/levels.ts";
+import type { PartialRetention } from "../base/limits.ts";
 import { utf8Size } from "../base/names.ts";
-import { type Field, list, type MessageCodec, messageCodec } from "../wire/message-codec.ts";
+import {
+  type Field,
+  list,
+  type MessageCodec,
+  messageCodec,
+  optional,
+} from "../wire/message-codec.ts";
 import { malformed, name, uint32, uint64 } from "../wire/wire.ts";
 
 /** The versions of one workflow that a node has registered. */
@@ -23,6 +30,8 @@ export interface Published {
   readonly workflows: readonly PublishedWorkflow[];
   /** Machine time in ms at which it last transferred leadership because of a missing definition; 0 for never. */
   readonly handedOverAt: number;
+  /** Its option `retention`; absent until it has published that. */
+  readonly retention?: PartialRetention | undefined;
 }
 
 /** Maximum size of the published workflows of one node, in bytes. */
@@ -57,11 +66,27 @@ export function publishedAt(
 /** The table entry of a list of published workflows. */
 export const PUBLISHED_WORKFLOWS: Field<readonly PublishedWorkflow[]> = list(workflowFromWire);
 
+/** Encoding of a retention. Zero is a value. */
+export const RETENTION_CODEC: MessageCodec<PartialRetention> = messageCodec(
+  "Retention",
+  raftwork.Retention,
+  { ageMs: uint64IfSet, endedRunsMax: uint64IfSet },
+);
+
+function uint64IfSet(wire: unknown, field: string): number | undefined {
+  return wire === undefined || wire === null ? undefined : uint64(wire, field);
+}
+
 /** Encoding of a member's published definitions. */
 export const PUBLISHED_CODEC: MessageCodec<Published> = messageCodec(
   "PublishedRecord",
   raftwork.PublishedRecord,
-  { incarnation: uint64, workflows: PUBLISHED_WORKFLOWS, handedOverAt: uint64 },
+  {
+    incarnation: uint64,
+    workflows: PUBLISHED_WORKFLOWS,
+    handedOverAt: uint64,
+    retention: optional(RETENTION_CODEC),
+  },
 );
 
 function workflowFromWire(

@@ -5,6 +5,7 @@
  * machine                                             clock of the machine
  * hold                                                present while a restored or copied cluster is held
  * environment                                         the option `environment` of a log in PostgreSQL
+ * retention                                           retention in force, once it has differed from the default
  * members                                             nodes of the group
  * published/<node id>                                 definitions that a member can run
  * head/<workflow id>NUL                               newest run of a workflow id
@@ -65,6 +66,8 @@ export const MACHINE_KEY = "machine";
 export const HOLD_KEY = "hold";
 /** Key of the cluster's environment. */
 export const ENVIRONMENT_KEY = "environment";
+/** Key of the stored retention. */
+export const RETENTION_KEY = "retention";
 /** Key of the MembersRecord. */
 export const MEMBERS_KEY = "members";
 

@@ -19,6 +19,7 @@ const EMPTY_VIEW: GroupView = {
   published: [],
   workflowsInUse: [],
   workflows: [],
+  retention: {},
 };
 
 /** Proxy for the workflows of the main thread. */
@@ -26,6 +27,7 @@ export class ThreadGroup implements ClusterGroup {
   /** The workflows registered in the main thread. */
   readonly catalog: Catalog = {
     published: () => this.#view.workflows,
+    retention: () => this.#view.retention,
     prepare: (request) => this.#channel.call("prepareHere", request.slice()),
   };
   readonly steps: StepEndpoint = {

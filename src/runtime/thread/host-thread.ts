@@ -276,7 +276,13 @@ export class GroupMirror {
     });
     // The view may share objects with the state, because posting copies it.
     const workflowsInUse = [...group.workflowsInUse()];
-    return { members, published, workflowsInUse, workflows: catalog.published() };
+    return {
+      members,
+      published,
+      workflowsInUse,
+      workflows: catalog.published(),
+      retention: catalog.retention(),
+    };
   }
 
   /** Starts sending changes periodically. */

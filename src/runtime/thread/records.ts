@@ -15,6 +15,7 @@ import type { DiscoveringNode } from "../../cluster/discovery/source.ts";
 import type { PreparedStart, WorkflowVersion } from "../../cluster/remote-definitions.ts";
 import type { WorkflowInUse } from "../../machine/active-runs.ts";
 import type { MemberResult } from "../../machine/effects.ts";
+import type { PartialRetention } from "../../model/base/limits.ts";
 import type { Failure, MemberChange } from "../../model/commands/command.ts";
 import type { Members } from "../../model/commands/members.ts";
 import type { Published, PublishedWorkflow } from "../../model/commands/published.ts";
@@ -41,6 +42,7 @@ export interface GroupView {
   readonly workflowsInUse: readonly WorkflowInUse[];
   /** The workflows registered on this node. */
   readonly workflows: readonly PublishedWorkflow[];
+  readonly retention: PartialRetention;
 }
 
 /** Result of opening the host. */

@@ -72,6 +72,7 @@ export class BackgroundJobs {
   clusterReleased(dispatch: () => void): void {
     const term = this.#term();
     if (term === null) return;
+    this.retention.stored.maybeStore();
     this.#outbox.onIdle = () => {
       if (this.#term() !== term) return;
       dispatch();

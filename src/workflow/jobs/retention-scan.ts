@@ -16,6 +16,7 @@ import { LEVELS } from "../../model/base/levels.ts";
 import {
   DEDUPE_WINDOW_MS,
   FOREVER_MS,
+  RETENTION,
   RETIRE_RUNS_MAX,
   type Retention,
 } from "../../model/base/limits.ts";
@@ -24,28 +25,19 @@ import type { KeptRun } from "../../model/commands/group-commands.ts";
 import type { PublishedWorkflow } from "../../model/commands/published.ts";
 import { closedBefore, expiresBetween, parseEndedKey } from "../../model/state/state-keys.ts";
 import type { StateReader, StateRow } from "../../model/state/state-reader.ts";
-import type { Logger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { TaskGroup } from "../../util/task-group.ts";
-import type { Registry } from "../execution/registry.ts";
-import type { Proposals } from "../leader/proposals.ts";
+import { StoredRetention, type StoredRetentionOptions } from "./stored-retention.ts";
 
-export interface RetentionScanOptions {
-  readonly state: StateReader;
+export interface RetentionScanOptions extends StoredRetentionOptions {
   /** A function, because a snapshot replaces the machine. */
   readonly machine: () => Pick<
     Machine,
     "endedRuns" | "machineTime" | "foreverChanges" | "members" | "published" | "findRun"
   >;
-  readonly proposals: Proposals;
   readonly scheduler: Scheduler;
   /** The machine time that a new entry would get, in ms. The machine's own clock stops while the log is idle, so nothing would expire. */
   readonly machineTimeNow: () => number;
-  readonly retention: Retention;
-  readonly registry: Pick<Registry, "get" | "published">;
-  readonly logger: Logger;
-  /** The current term if this node leads and has applied all earlier entries; otherwise null. */
-  readonly term: () => number | null;
   readonly onError: (error: unknown) => void;
 }
 
@@ -72,8 +64,10 @@ type Run = Pick<ActiveRun, keyof KeptRun | "workflowName" | "workflowVersion">;
 export class RetentionScan {
   /** Number of runs that this node has deleted early, for the metrics. */
   deletedEarly = 0;
+  readonly stored: StoredRetention;
   readonly #options: RetentionScanOptions;
-  readonly #intervalMs: number;
+  /** The retention in force at the latest scan. */
+  #retention: Retention = RETENTION;
   readonly #tasks: TaskGroup;
   readonly #forever: ForeverRuns;
   /** One mark per pause between scans, oldest first. Of those older than the dedupe window, only the newest is needed and kept. */
@@ -94,8 +88,7 @@ export class RetentionScan {
     this.#options = options;
     this.#tasks = new TaskGroup(options.onError);
     this.#forever = new ForeverRuns(options.state);
-    const shortest = Math.min(options.retention.ageMs, DEDUPE_WINDOW_MS);
-    this.#intervalMs = Math.min(INTERVAL_MAX_MS, Math.max(INTERVAL_MIN_MS, shortest / SCANS));
+    this.stored = new StoredRetention(options);
   }
 
   /**
@@ -147,20 +140,25 @@ export class RetentionScan {
 
   #arm(): void {
     this.#mark();
+    const { ageMs = Infinity } = this.#options.retention;
+    const shortest = Math.min(ageMs, this.#retention.ageMs, DEDUPE_WINDOW_MS);
+    const intervalMs = Math.min(INTERVAL_MAX_MS, Math.max(INTERVAL_MIN_MS, shortest / SCANS));
     this.#timer = this.#options.scheduler.setTimeout(() => {
       this.#tasks.run("retention scan", async () => {
         let isFound = true;
         while (isFound && !this.#tasks.closed) isFound = await this.#scan();
         if (!this.#tasks.closed) this.#arm();
       });
-    }, this.#intervalMs);
+    }, intervalMs);
   }
 
   /** Removes one batch of expired data. Returns false if nothing was removed. */
   async #scan(): Promise<boolean> {
-    const { state, machine, proposals, retention, term } = this.#options;
+    const { state, machine, proposals, term } = this.#options;
     const now = term();
     if (now === null) return false;
+    this.stored.maybeStore();
+    const retention = (this.#retention = this.stored.inForce());
     const mayRaise = proposals.knownLevel >= LEVELS.raisedRetention;
     if (mayRaise) await this.#findRaised(now);
     if (term() !== now) return false;
@@ -220,12 +218,12 @@ export class RetentionScan {
    * set of definitions.
    */
   async #findRaised(term: number): Promise<void> {
-    const { state, machine, retention } = this.#options;
+    const { state, machine } = this.#options;
     const forever = this.#deployed().filter(({ retentionMs }) => retentionMs === FOREVER_MS);
     const basis = JSON.stringify([term, forever]);
     if (this.#raised?.basis === basis) return;
     this.#raised = null;
-    if (forever.length === 0 || machine().endedRuns <= retention.endedRunsMax) return;
+    if (forever.length === 0 || machine().endedRuns <= this.#retention.endedRunsMax) return;
     this.#raised = { basis, runs: [], retentionOf: this.#retentions() };
     for (const range of [closedBefore(), expiresBetween(0, FOREVER_MS)]) {
       for await (const page of state.scan(range)) {
@@ -251,7 +249,8 @@ export class RetentionScan {
    * retention on any member counts.
    */
   #retentions(): (run: Pick<Run, "workflowName" | "workflowVersion">) => number | null | undefined {
-    const { registry, retention } = this.#options;
+    const { registry } = this.#options;
+    const retention = this.#retention;
     const longest = new Map<string, number | null>();
     for (const { name, retentionMs = null } of this.#deployed()) {
       const knownMs = longest.has(name) ? (longest.get(name) ?? retention.ageMs) : 0;
@@ -262,7 +261,7 @@ export class RetentionScan {
   }
 
   #reportEarly(runs: readonly EarlyDeletion[], machineTime: number): void {
-    const { logger, scheduler, retention } = this.#options;
+    const { logger, scheduler } = this.#options;
     const last = runs.at(-1);
     if (last === undefined) return;
     this.deletedEarly += runs.length;
@@ -273,7 +272,7 @@ export class RetentionScan {
       {
         workflowName: last.workflowName,
         ageMs: this.#lastEarly.ageMs,
-        runsMax: retention.endedRunsMax,
+        runsMax: this.#retention.endedRunsMax,
         fix: "raise retention.runs",
       },
       "retention.runs deletes runs before their time; a start with the id of such a run runs again",

@@ -209,6 +209,8 @@ const start: fc.Arbitrary<RunStart> = fc.record(
   },
 );
 
+const retention = fc.record({ ageMs: anyNumber, endedRunsMax: anyNumber }, { requiredKeys: [] });
+
 const retire: fc.Arbitrary<Retire> = fc.record<Retire>(
   {
     type: fc.constant("Retire" as const),
@@ -226,6 +228,7 @@ const retire: fc.Arbitrary<Retire> = fc.record<Retire>(
       maxLength: 4,
     }),
     requestsBefore: anyNumber,
+    retention,
     held: fc.array(
       fc.record({
         ...ref,
@@ -498,6 +501,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
         { maxLength: 4 },
       ),
       handsOver: fc.constant(true),
+      retention,
     },
     { requiredKeys: ["type", "nodeId", "incarnation", "workflows"] },
   ),
