@@ -182,6 +182,21 @@ export function startAttempt(
   return APPLIED;
 }
 
+/** Resets the interruptions of a step, if the attempt is still its latest. */
+export function resetInterruptions(
+  run: MachineRun,
+  { key, attempt }: StepAttemptStarted,
+  changes: BatchChanges,
+): CommandResult {
+  const before = run.pending(key);
+  if (!before?.progress?.interruptions || before.progress.startedAttempt !== attempt)
+    return REPEATED;
+  const details = storedDetails(run, before, changes);
+  const progress = { ...before.progress, interruptions: 0 };
+  putOperation(run, { ...before, progress }, { details, changes });
+  return APPLIED;
+}
+
 /**
  * Records which node runs an attempt, so that the next leader waits for it instead of starting another. Also records its start, if needed.
  */

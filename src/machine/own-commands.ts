@@ -46,6 +46,7 @@ import {
   markOpenSaga,
   recordAttemptWorker,
   removePending,
+  resetInterruptions,
   setTimer,
   startAttempt,
 } from "./operations.ts";
@@ -98,6 +99,7 @@ export function applyToRun(
     case "UpdateCompleted":
       return answerUpdate(run, { ...entry, command }, changes);
     case "StepAttemptStarted":
+      if (command.survived) return resetInterruptions(run, command, changes);
       if (run.pauseSeq !== null) return PAUSED;
       return applyAttemptStart(run, command, changes);
     case "StepPlaced":

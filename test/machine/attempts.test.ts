@@ -67,6 +67,10 @@ describe("the start of an attempt", () => {
     expect(interruptions(attemptFailed(KEY, 3))).toBe(0);
     expect(interruptions(attemptStarted(KEY, 4, interrupted))).toBe(1);
     expect(interruptions(attemptStarted(KEY, 5))).toBe(0);
+    const survived = (attempt: number) => ({ ...attemptStarted(KEY, attempt), survived: true });
+    expect(interruptions(attemptStarted(KEY, 6, interrupted), survived(5), survived(7))).toBe(1);
+    expect(interruptions(survived(6))).toBe(0);
+    expect(interruptions(attemptStarted(KEY, 7, interrupted))).toBe(1);
   });
 
   test("records the replica of a long-running attempt, until it fails or another attempt starts", () => {

@@ -97,4 +97,6 @@ export const LEVELS = {
   partlyDeletedForks: 7,
   /** `Retire.retention` and `MemberPublish.retention`. Until then, the leader's own option applies. */
   storedRetention: 7,
+  /** `StepAttemptStarted.survived`, which resets the interruptions of a step. */
+  survivedAttempts: 7,
 } as const;

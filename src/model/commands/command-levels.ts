@@ -64,8 +64,14 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
   // Checkpoint.unparked_by is not listed, because it follows a parking, and every checkpoint would have to be scanned.
   // Nor is Checkpoint.is_append: the leader proposes the whole list below its level.
   // Nor is Checkpoint.is_outcome_unknown, which the leader sets only at its level.
-  // StepAttemptStarted: saga_key.
-  [3, new Map([[6, LEVELS.leftSagas]])],
+  // StepAttemptStarted: saga_key, survived.
+  [
+    3,
+    new Map([
+      [6, LEVELS.leftSagas],
+      [7, LEVELS.survivedAttempts],
+    ]),
+  ],
   // StepAttemptFailed: uncounted, parking.
   [
     4,

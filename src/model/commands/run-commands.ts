@@ -76,6 +76,8 @@ export interface StepAttemptStarted extends RunRef {
   readonly interrupted?: boolean | undefined;
   /** Key of the row that marks the step's saga as open (machine/parked.ts). */
   readonly sagaKey?: string | undefined;
+  /** Starts nothing: the attempt has run for so long that the count of interruptions is reset. @defaultValue false */
+  readonly survived?: boolean | undefined;
 }
 
 /** Records the worker of a long-running attempt, so that the next leader waits for it. Not a history event. */
@@ -292,9 +294,10 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
   }),
   StepAttemptStarted: commandForm(3, "stepAttemptStarted", {
     message: raftwork.StepAttemptStarted,
-    toWire: ({ interrupted, sagaKey = "", ...rest }: StepAttemptStarted) => ({
+    toWire: ({ interrupted, sagaKey = "", survived = false, ...rest }: StepAttemptStarted) => ({
       ...rest,
       sagaKey,
+      survived,
       interrupted: interrupted === true ? true : null,
     }),
     fromWire: attemptStartedFromWire,
@@ -448,6 +451,7 @@ function attemptStartedFromWire(wire: raftwork.StepAttemptStarted.$Properties): 
     key: keyFromWire(wire.key, "StepAttemptStarted.key"),
     attempt: uint32(wire.attempt, "StepAttemptStarted.attempt"),
     ...(isInterrupted ? { interrupted: true } : null),
+    ...(flag(wire.survived, "StepAttemptStarted.survived") ? { survived: true } : null),
     ...(wire.sagaKey ? { sagaKey: text(wire.sagaKey, "StepAttemptStarted.sagaKey") } : null),
   };
 }

@@ -38,7 +38,7 @@ export class StepGate {
   readonly #options: GateOptions;
   readonly #workers: Workers;
   readonly #deferred: DeferredTasks;
-  readonly #suspects: SuspectSteps;
+  readonly suspects: SuspectSteps;
   /** Tasks whose workflow has too many large results that wait for the log. */
   readonly #behindLarge = new Set<Task>();
   /** Number of active drains. A node may leave or close while it transfers leadership, so there can be several. */
@@ -48,7 +48,7 @@ export class StepGate {
     this.#options = options;
     this.#workers = workers;
     this.#deferred = new DeferredTasks(options, () => this.#nodeWait(false));
-    this.#suspects = new SuspectSteps(options);
+    this.suspects = new SuspectSteps(options);
     options.proposals.large.onCapacity = () => {
       // The set is emptied first, because a task that has to wait again adds itself back.
       const tasks = [...this.#behindLarge];
@@ -105,7 +105,7 @@ export class StepGate {
     if (large.isFull && !task.isStartRecorded && large.workflows.has(task.slot.run.workflowName)) {
       this.#behindLarge.add(task);
     } else if (!task.placement || this.#workers.acquire(task.placement, leftMs)) {
-      return known === undefined || this.#suspects.mayStart(task, known);
+      return known === undefined || this.suspects.mayStart(task, known);
     }
     if (wait === "draining") task.markNotStarted();
     return false;
@@ -113,7 +113,7 @@ export class StepGate {
 
   /** Frees what `admit` has given the task, or takes it out of the queues. */
   leave(task: Task, isAbandoned = false): void {
-    if (task.isOnTrial === true) this.#suspects.leave(task);
+    if (task.isOnTrial === true) this.suspects.leave(task);
     this.#workers.leave(task.placement ?? null, isAbandoned);
   }
 
@@ -162,7 +162,7 @@ export class StepGate {
   clear(): void {
     this.#deferred.clear();
     this.#behindLarge.clear();
-    this.#suspects.clear();
+    this.suspects.clear();
   }
 
   #startsElsewhere({ placement }: Task): boolean {
@@ -182,7 +182,7 @@ export class StepGate {
   #queueWait(task: Task): StepWait {
     if (this.#behindLarge.has(task)) return "log";
     if (task.placement?.isWaiting === true) return this.#workers.waitOf(task.placement);
-    return this.#suspects.isWaiting(task) ? "isolation" : "dispatch";
+    return this.suspects.isWaiting(task) ? "isolation" : "dispatch";
   }
 }
 

@@ -711,6 +711,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const owner = this.#owner;
     const work = this.#work;
     owner.attemptStarted(this, isContinued);
+    if (isStartRecorded) owner.gate.suspects.attemptStarted(this, work, owner);
     const worker = this.placement?.remoteWorker ?? null;
     if (worker !== null) {
       const elapsedMs = this.#elapsedMs.bind(this);

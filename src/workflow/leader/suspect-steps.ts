@@ -3,27 +3,40 @@
  * `MAXIMUM_INTERRUPTIONS` in a row, so one bad step would take innocent ones with it. Steps with several interruptions are therefore
  * *suspects*, and start one at a time, each in its *trial*. A crash then does not count against the suspects that still wait.
  *
- * A trial ends with its attempt, or after a time that doubles with each interruption, so that a long step does not block the others. The
- * last attempt is on trial until it ends. Each trial without a crash lets one more suspect start at once, except from `ALONE_FROM` on.
+ * A trial ends with its attempt, or after a time that doubles with each interruption, so that a long step does not block the others.
+ * Each trial without a crash lets one more suspect start at once, except from `ALONE_FROM` on.
+ *
+ * An attempt that runs for `SURVIVED_MS` ends its trial, and resets the count, so that crashes hours apart do not add up. An attempt beyond
+ * `maximumAttempts` resets nothing, or a step that slowly exhausts the memory would crash nodes forever.
  */
 import type { PendingOperation } from "../../machine/effects.ts";
+import { LEVELS } from "../../model/base/levels.ts";
 import { QueueMap } from "../../util/queue-map.ts";
 import type { TimerHandle } from "../../util/scheduler.ts";
 import { MAXIMUM_INTERRUPTIONS } from "../attempt/step-retries.ts";
+import type { StepWork } from "../execution/operation.ts";
 import type { DispatcherOptions } from "./dispatcher.ts";
-import type { Task } from "./task.ts";
+import { NO_OWNER } from "./proposals.ts";
+import { refOf, type Task, type TaskOwner } from "./task.ts";
 
 /** Consecutive interruptions after which a step is a suspect, and after which it shares its trial with no other. */
 const SUSPECT_FROM = 3;
 const ALONE_FROM = 6;
 /** Length of a step's first trial, in ms. */
 const TRIAL_MS = 4000;
+/** Time after which an attempt has survived, in ms. */
+const SURVIVED_MS = 5 * 60_000;
+/** Interruptions before a step's last attempt, and the longest time for which that keeps another last attempt waiting, in ms. */
+const LAST_FROM = MAXIMUM_INTERRUPTIONS - 1;
+const LAST_TRIAL_MS = 3_600_000;
 
 /** Queues the suspects, and starts their trials in arrival order. */
 export class SuspectSteps {
   readonly #options: Pick<DispatcherOptions, "scheduler" | "inTurn">;
   readonly #waiting = new QueueMap<Task, { task: Task; interruptions: number }>();
-  readonly #trials = new Map<Task, TimerHandle | null>();
+  readonly #trials = new Map<Task, TimerHandle>();
+  /** Attempts that follow an interruption, each with its timer for `SURVIVED_MS`. */
+  readonly #survivals = new Map<Task, TimerHandle>();
   /** Number of trials that have ended without a crash in this term. Each allows one more concurrent trial. */
   #passed = 0;
   /** True if the step of the latest trial has reached `ALONE_FROM`, so that no other trial may start beside it. */
@@ -50,9 +63,32 @@ export class SuspectSteps {
     return false;
   }
 
+  /** Starts timing an attempt that follows an interruption. A new leader starts again for an attempt that it inherits. */
+  attemptStarted(task: Task, { settings }: StepWork, owner: TaskOwner): void {
+    const { slot, attempts: attempt } = task;
+    const { key } = task.operation;
+    if (!slot.run.pending(key)?.progress?.interruptions) return;
+    const survived = (): void => {
+      // Its worker has refused the attempt, which waits for another.
+      if (!task.currentAttempt) return;
+      const { attemptsBefore, uncountedAttempts } = task.operation.counted;
+      const isAllowed =
+        attempt - attemptsBefore - uncountedAttempts <= settings.policy.maximumAttempts;
+      const resets = isAllowed && owner.knownLevel >= LEVELS.survivedAttempts;
+      const record = { ...refOf(slot), key, attempt, survived: true };
+      if (resets) owner.propose({ type: "StepAttemptStarted", ...record }, task, NO_OWNER);
+      // Two last attempts stay apart for longer, because one crash would fail both steps.
+      if (resets || this.#waiting.first?.interruptions !== LAST_FROM) this.#endTrial(task);
+    };
+    task.isOnTrial = true;
+    this.#clearTimer(this.#survivals, task);
+    this.#survivals.set(task, this.#options.scheduler.setTimeout(survived, SURVIVED_MS));
+  }
+
   /** Ends the step's trial, or its wait for one, because its attempt has ended or will not start. */
   leave(task: Task): void {
     task.isOnTrial = false;
+    this.#clearTimer(this.#survivals, task);
     this.#waiting.delete(task);
     this.#endTrial(task);
   }
@@ -63,10 +99,14 @@ export class SuspectSteps {
     this.#passed = 0;
   }
 
-  #endTrial(task: Task): void {
-    const timer = this.#trials.get(task);
+  #clearTimer(timers: Map<Task, TimerHandle>, task: Task): boolean {
+    const timer = timers.get(task);
     if (timer) this.#options.scheduler.clearTimeout(timer);
-    if (this.#trials.delete(task)) this.#passed += 1;
+    return timers.delete(task);
+  }
+
+  #endTrial(task: Task): void {
+    if (this.#clearTimer(this.#trials, task)) this.#passed += 1;
     this.#startTrials();
   }
 
@@ -78,11 +118,11 @@ export class SuspectSteps {
       if (this.#trials.size > (isAlone || this.#isAlone ? 0 : this.#passed)) return;
       this.#isAlone = isAlone;
       this.#waiting.delete(task);
-      const isLast = interruptions === MAXIMUM_INTERRUPTIONS - 1;
-      const trialMs = TRIAL_MS * 2 ** (interruptions - SUSPECT_FROM);
+      const isLast = interruptions === LAST_FROM;
+      const trialMs = isLast ? LAST_TRIAL_MS : TRIAL_MS * 2 ** (interruptions - SUSPECT_FROM);
       this.#trials.set(
         task,
-        isLast ? null : scheduler.setTimeout(() => this.#endTrial(task), trialMs),
+        scheduler.setTimeout(() => this.#endTrial(task), trialMs),
       );
       inTurn(task.slot, () => task.start());
     }

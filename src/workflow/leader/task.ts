@@ -63,7 +63,7 @@ export interface Task {
   readonly hasLostAttempt?: boolean;
   /** The step's claim on a worker; null if it needs none, because it runs on this node and no limit applies. */
   readonly placement?: StepPlacement | null;
-  /** True while the step is suspected of crashing its process, and runs in isolation or waits for that. Only SuspectSteps changes it. */
+  /** True while an interrupted step, which may be what crashes its process, runs again or waits for that. Only SuspectSteps changes it. */
   isOnTrial?: boolean;
   /** True once SlowSteps has warned that the step runs for long without a timeout, so that it warns only once. */
   isKnownSlow: boolean;

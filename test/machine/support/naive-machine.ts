@@ -173,6 +173,8 @@ export class NaiveMachine {
       case "TimerCancelled":
         return before === undefined || isSettled(before) ? "notPending" : set(null);
       case "StepAttemptStarted": {
+        const isLatest = before?.startedAttempt === command.attempt && before.interruptions > 0;
+        if (command.survived) return isLatest ? set({ ...before, interruptions: 0 }) : "repeated";
         if (run.pausedAt !== null) return "paused";
         const { key, attempt, interrupted } = command;
         if (attempt <= Math.max(before?.attempt ?? 0, before?.startedAttempt ?? 0))

@@ -299,6 +299,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
       key,
       attempt: uint32,
       interrupted: fc.constant(true),
+      survived: fc.constant(true),
     },
     { requiredKeys: ["type", "workflowId", "runId", "key", "attempt"] },
   ),

@@ -181,6 +181,68 @@ test("long steps that were in flight at several crashes do not wait for each oth
   expect(bench.started).toHaveLength(30);
 });
 
+const MINUTE = 60_000;
+
+test.each([
+  { maximumAttempts: Infinity, minutes: 6, level: 7, crashes: 30 },
+  { maximumAttempts: Infinity, minutes: 4, level: 7, crashes: 10 },
+  { maximumAttempts: Infinity, minutes: 6, level: 6, crashes: 10 },
+  { maximumAttempts: 10, minutes: 6, level: 7, crashes: 19 },
+  { maximumAttempts: 1, minutes: 6, level: 7, crashes: 10 },
+])(
+  "a step with $maximumAttempts attempts sees $crashes of 30 crashes $minutes minutes apart, at level $level",
+  async ({ maximumAttempts, minutes, level, crashes }) => {
+    const bench = await new Bench().open();
+    bench.options = { retry: { maximumAttempts } };
+    await bench.start("a");
+    let seen = 0;
+    for (; seen < 30 && bench.node.group.activeRuns > 0; seen += 1) {
+      bench.node.group.knownToAll(level);
+      await bench.node.advance(minutes * MINUTE);
+      await bench.crash();
+    }
+    expect(seen).toBe(crashes);
+  },
+);
+
+test.each([
+  { maximumAttempts: 10, shared: 9, minutes: 5 },
+  { maximumAttempts: 1, shared: 3, minutes: 5 },
+  { maximumAttempts: 1, shared: 9, minutes: 60 },
+])(
+  "the last trial of an endless step with $maximumAttempts attempts holds a suspect of $shared crashes for $minutes minutes",
+  async ({ maximumAttempts, shared, minutes }) => {
+    const bench = await new Bench().open();
+    bench.options = { retry: { maximumAttempts } };
+    await bench.start("a");
+    for (let left = 9; left > 0; left -= 1) {
+      if (left === shared) await bench.start("b");
+      await bench.node.advance(3 * MINUTE);
+      await bench.crash();
+    }
+    await bench.node.advance(minutes * MINUTE - 1000);
+    expect(bench.started).toEqual(["a"]);
+    await bench.node.advance(2000);
+    expect(bench.started).toEqual(["a", "b"]);
+  },
+);
+
+test("a step that crashes its process after six minutes takes no longer step with it", async () => {
+  const bench = await new Bench().open();
+  await bench.start("healthy", "poison");
+  const minutes = new Map<string, number>();
+  for (let total = 0; bench.node.group.activeRuns > 0; total += 1) {
+    expect(total).toBeLessThan(300);
+    for (const id of bench.started) minutes.set(id, (minutes.get(id) ?? 0) + 1);
+    await bench.node.advance(MINUTE);
+    if (minutes.get("healthy") === 20) await bench.end("healthy");
+    if (minutes.get("poison") !== 6) continue;
+    minutes.clear();
+    await bench.crash();
+  }
+  expect((await bench.node.wait(bench.run("healthy").describe())).status).toBe("completed");
+});
+
 /** A step that is told to wait for a second until its tenth attempt, and then fails once. */
 function patient(options: StepOptions, usesAttempt?: boolean) {
   return defineWorkflow({ name: "patient", version: 1 }, async (ctx) =>
