@@ -40,6 +40,8 @@ test("passing a default is the same as omitting the option", () => {
     const [group = "", option] = name.split(".");
     // These need a cluster, or keys.
     if (["listen", "cluster", "encryption"].includes(group)) continue;
+    // Only an explicit value lowers a stored retention.
+    if (group === "retention") continue;
     const value = valueOf(defaultValue);
     const input = option === undefined ? { [group]: value } : { [group]: { [option]: value } };
     expect(checked(input), name).toEqual(checked({}));

@@ -1,7 +1,7 @@
 /** The real runtime over a disk in memory, on virtual time. */
 
 import { type AnyWorkflow } from "../../src/api/definition.ts";
-import { RETENTION, type Retention } from "../../src/model/base/limits.ts";
+import { type PartialRetention, RETENTION } from "../../src/model/base/limits.ts";
 import type { ReplicaLimits } from "../../src/replica/options.ts";
 import { checkExecution, type RuntimeOptions } from "../../src/runtime/options.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
@@ -47,7 +47,7 @@ export interface OpenOptions {
   readonly seed?: number;
   readonly logger?: Logger;
   readonly runtime?: RuntimeOptions;
-  readonly retention?: Retention;
+  readonly retention?: PartialRetention;
   readonly limits?: ReplicaLimits;
   readonly callTimeoutMs?: number;
 }

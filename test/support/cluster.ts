@@ -7,7 +7,7 @@ import type { AnyWorkflow } from "../../src/api/definition.ts";
 import type { RuntimeEvents } from "../../src/api/events.ts";
 import type { MembershipPolicy } from "../../src/cluster/cluster-node.ts";
 import type { CandidateSource } from "../../src/cluster/discovery/discoveries.ts";
-import { HISTORY_LIMITS, RETENTION, type Retention } from "../../src/model/base/limits.ts";
+import { HISTORY_LIMITS, type PartialRetention, RETENTION } from "../../src/model/base/limits.ts";
 import type { CommandLevels } from "../../src/model/commands/command-levels.ts";
 import { type ReplicaLimits, type TimingOptions } from "../../src/replica/options.ts";
 import type { ExecutionOptions } from "../../src/runtime/node-core.ts";
@@ -33,6 +33,7 @@ export interface TestNodeOptions {
   /** The source from which a node discovers others. */
   readonly candidates?: CandidateSource;
   readonly workflows?: readonly AnyWorkflow[];
+  readonly retention?: PartialRetention;
   readonly execution?: Partial<ExecutionOptions>;
   /** The command levels of a node that simulates another version. */
   readonly commandLevels?: CommandLevels;
@@ -49,7 +50,6 @@ export interface NodeClusterOptions extends TestNodeOptions {
   /** Limits of an individual node. @defaultValue `limits` */
   readonly limitsOf?: (nodeId: string) => ReplicaLimits;
   readonly trailingEntries?: number;
-  readonly retention?: Retention;
   /** Called for each call of a step function, with its node and its key. */
   readonly onStep?: (nodeId: string, idempotencyKey: string) => void;
   /** Intercepts a node's calls of step functions. */
@@ -132,7 +132,7 @@ export class NodeCluster extends MemoryNodes {
         },
         ...(options.execution ?? this.#options.execution),
       },
-      retention,
+      retention: options.retention ?? retention,
       timing,
       limits,
       trailingEntries,
