@@ -108,10 +108,11 @@ const own: fc.Arbitrary<Command> = fc.oneof(
   {
     weight: 3,
     arbitrary: fc
-      .tuple(key, attempt, input, fc.boolean())
-      .map(([name, number, run, interrupted]) =>
-        attemptStarted(name, number, { ...run, interrupted }),
-      ),
+      .tuple(key, attempt, input, fc.boolean(), fc.nat(3))
+      .map(([name, number, run, interrupted, kind]) => ({
+        ...attemptStarted(name, number, { ...run, interrupted }),
+        survived: kind === 3,
+      })),
   },
   {
     weight: 3,
