@@ -144,7 +144,7 @@ async function verdictOf(
   // A recording does not show what its run waits for.
   if (run.runNumber !== null) replayed.isPatchedAtEnd = () => !isOld();
   try {
-    await feedHistory(replayed, run.events);
+    await feedHistory(replayed, run.events, run.pending);
     await replayed.runToEnd(isOld);
   } catch (error) {
     if (error instanceof NonDeterminismError && "cause" in error)
@@ -206,6 +206,8 @@ function blockReason(error: unknown): string {
 /** Compares what the run waits for with what the replayed function waits for. Operations that have not ended are in no history. */
 function divergence(executor: RunExecutor, run: SourceRun, isOfGraph: boolean): string | null {
   if (executor.state === "closed") return null;
+  const missing = executor.call.graph?.findMissing?.();
+  if (missing) return `${missing.id} would become a dead letter: ${String(missing.error)}`;
   const { operations } = executor;
   const { ending } = executor.call;
   const known = new Set(run.pending);

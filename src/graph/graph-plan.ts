@@ -43,6 +43,8 @@ export interface RegisteredNodes {
 export interface GraphPlan {
   /** Returns the node of that name; undefined when there is none. */
   nodeOf(name: string): AnyGraphNode | undefined;
+  /** Names of the nodes; empty if they are registered one by one. */
+  readonly names: readonly string[];
   /** Null unless the nodes are registered one by one. `nodeOf` then returns a placeholder, which is the same on all cluster members. */
   readonly registered: RegisteredNodes | null;
   /** Checks the name of a next node, before anything is committed. */
@@ -107,6 +109,7 @@ export function buildPlan<State, C, D>(options: GraphOptions<State, C, D>): Grap
   const { start = null, concurrency, executionsMax = EXECUTIONS_MAX } = input;
   return {
     nodeOf: (name) => nodes.get(name),
+    names: [...nodes.keys()],
     registered: null,
     check: checkIn(nodes),
     start,

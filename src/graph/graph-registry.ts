@@ -104,6 +104,7 @@ export class GraphNodeRegistry implements GraphRegistry {
     if (this.#graph !== null) return this.#graph;
     const plan: GraphPlan = {
       nodeOf: () => PLACEHOLDER,
+      names: [],
       registered: {
         get: (name) => this.#nodes.get(name),
         onNext: (listener) => this.#waiting.add(listener),

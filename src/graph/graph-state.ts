@@ -248,3 +248,12 @@ class Writes {
     child.add(path, version, depth + 1);
   }
 }
+
+/** Never throws, because a listener must not change the run. The data of a flow node may be something that cannot be copied. */
+export function copyForListener(data: unknown): unknown {
+  try {
+    return copyValue(data, "data");
+  } catch {
+    return undefined;
+  }
+}

@@ -10,7 +10,7 @@ import { createHash } from "node:crypto";
 import type { StepContext, StepOptions, WorkflowContext } from "../api/context.ts";
 import type { GraphNodeEvent } from "../api/events.ts";
 import type { GraphExecution } from "../api/graph.ts";
-import { CancelledError, GraphLimitError, UnknownGraphNodeError } from "../errors/index.ts";
+import { CancelledError, GraphLimitError } from "../errors/index.ts";
 import { nameProblem } from "../model/base/names.ts";
 import { UNDOES_EARLIER } from "../model/commands/call-facts.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
@@ -28,7 +28,8 @@ import {
   deadLetterOf,
   type Edges,
 } from "./graph-report.ts";
-import { copyValue, GraphState, isPlain } from "./graph-state.ts";
+import { copyForListener, copyValue, GraphState, isPlain } from "./graph-state.ts";
+import { findMissing, missingNode } from "./missing-nodes.ts";
 import { callsOf, type GraphRunContext, withCalls } from "./node-context.ts";
 import {
   type Before,
@@ -161,6 +162,8 @@ export class Interpreter {
       payloadBytesMax: this.#support.payloadBytesMax,
       omittedKeys: this.#start.renewal?.omittedKeys ?? [],
     });
+    this.#support.findMissing = () =>
+      this.#failure ? null : findMissing(this.#items, this.#plan, this.#start.keepsDeadLetters);
     if (this.#start.renewal !== undefined) this.#restore(this.#start.renewal);
     this.#noteDeadLetters();
     for (const next of first) this.#add(next, null);
@@ -556,7 +559,7 @@ export class Interpreter {
     const { executionsMax } = this.#plan;
     this.#startedCount += 1;
     if (this.#startedCount > executionsMax) throw new GraphLimitError({ executionsMax, nodeName });
-    if (node === undefined) throw new UnknownGraphNodeError({ nodeName, known: [] });
+    if (node === undefined) throw missingNode(item, this.#plan).error;
     const calls = callsOf(item);
     const { flow } = node;
     if (flow !== undefined) {
@@ -693,7 +696,8 @@ export class Interpreter {
       this.#support.rules.waitsForCleanUp &&
       error instanceof CancelledError;
     const isCancelled = isStopped || this.#ctx.abortSignal.aborted;
-    if (!isCancelled && this.#support.countEvent("graphNodeFailed")) {
+    const isMissing = node === undefined && !this.#start.keepsDeadLetters;
+    if (!isCancelled && this.#support.countEvent("graphNodeFailed") && !isMissing) {
       // Listeners get a copy, so that they cannot change what the graph sees.
       const result = {
         durationMs: this.#ctx.now() - item.since,
@@ -728,6 +732,7 @@ export class Interpreter {
       );
     } else {
       this.#failure = { error };
+      if (isMissing) this.#support.failedAt(missingNode(item, this.#plan));
     }
   }
 
@@ -787,12 +792,3 @@ const CONTEXT_AS_STATE =
 
 /** What a node may have returned, before it is validated. */
 type Returned = { readonly globalState?: { readonly next?: unknown } | null } | null | undefined;
-
-/** Never throws, because a listener must not change the run. The data of a flow node may be something that cannot be copied. */
-function copyForListener(data: unknown): unknown {
-  try {
-    return copyValue(data, "data");
-  } catch {
-    return undefined;
-  }
-}

@@ -103,14 +103,22 @@ export function openReplay(
   });
 }
 
-/** Feeds a whole history, and checks its end if it has one. Returns the number of events fed. Rejects if the run would be blocked. */
+/**
+ * Feeds a whole history, and checks its end if it has one. Returns the number of events fed. Rejects if the run would be blocked. `pending`
+ * has the keys of the operations that the run is known to wait for.
+ */
 export async function feedHistory(
   replay: ReplayedRun,
   events: readonly RunEvent[],
+  pending: readonly string[] = [],
 ): Promise<number> {
   const last = events.at(-1);
   if (last === undefined || !isEnd(last)) {
     await replay.feed(events);
+    const { call } = replay.executor;
+    const missing =
+      call.throws?.checkMissing((key) => pending.includes(key)) ?? call.graph?.findMissing?.();
+    if (missing && !missing.becomesDeadLetter) throw call.useThrows().errorFor(missing);
     return events.length;
   }
   await replay.feed(events.slice(0, -1));

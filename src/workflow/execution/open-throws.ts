@@ -11,6 +11,9 @@
  * The engine cannot see an error while it is in the workflow's own `catch` or `finally`. The throw of a graph node is *handled* if it goes
  * to `onFailure` or becomes a dead letter. Handled throws are checked too, until the run is live on this node.
  *
+ * A graph that fails at a *missing* node is the reverse case: earlier code has named that node, so the run is blocked unless the state shows
+ * that a leader has started to undo it, as leaders through 0.5.0 do.
+ *
  * Invariant: the code that wrote the history is never blocked. It has created every operation that the state knows, and it was suspended
  * only when it had no end to propose and no step to start.
  */
@@ -21,6 +24,7 @@ import { compensatedSaga } from "../../model/base/operation-key.ts";
 import { isInstance } from "../../model/failure.ts";
 import type { RunExecutor } from "./executor.ts";
 import { isHalted } from "./executor-owner.ts";
+import type { Operation } from "./operation.ts";
 import { WORK_KINDS } from "./work-kinds.ts";
 
 /** An error that the engine acts on. */
@@ -35,6 +39,14 @@ interface Handled extends Thrown {
   readonly seq: number;
 }
 
+/** A graph node that a run has named and the code does not have. */
+export interface MissingNode extends Thrown {
+  /** Name and count, as `ocr#3`. */
+  readonly id: string;
+  /** True if the graph keeps dead letters, and so is not blocked. */
+  readonly becomesDeadLetter?: boolean;
+}
+
 /** Collects the throws of one executor, and compares them with the run's state between turns. */
 export class OpenThrows {
   readonly #executor: RunExecutor;
@@ -42,6 +54,8 @@ export class OpenThrows {
   readonly all: Set<Thrown> = new Set();
   /** The latest handled throw of each graph node, by the prefix of that node's keys, so that a missing operation can be traced to it. */
   readonly handled: Map<string, Handled> = new Map();
+  /** The missing node at which the graph has failed, and the operations that were pending then. Null once the undo is known to have started. */
+  #missing: { readonly node: MissingNode; readonly earlier: ReadonlySet<Operation> } | null = null;
 
   constructor(executor: RunExecutor) {
     this.#executor = executor;
@@ -58,10 +72,9 @@ export class OpenThrows {
    */
   get isUndecided(): boolean {
     const { consumedThrough, run } = this.#executor;
+    const hasThrown = this.all.size + this.handled.size > 0 || this.#missing !== null;
     // The function of a paused run or a queued fork consumes no event after `deferredAfter`.
-    return (
-      this.all.size + this.handled.size > 0 && consumedThrough < (deferredAfter(run) ?? run.lastSeq)
-    );
+    return hasThrown && consumedThrough < (deferredAfter(run) ?? run.lastSeq);
   }
 
   /**
@@ -93,12 +106,47 @@ export class OpenThrows {
     return thrown;
   }
 
+  openMissing(node: MissingNode): void {
+    this.#missing = { node, earlier: new Set(this.#executor.operations.pending()) };
+  }
+
+  /** Returns the missing node at which the graph has failed, or null if an operation that the failure has led to has a row or an event. */
+  checkMissing(hasRow: (key: string) => boolean): MissingNode | null {
+    if (this.#missing === null) return null;
+    const { node, earlier } = this.#missing;
+    const { operations, events } = this.#executor;
+    for (const operation of operations.pending()) {
+      const { key, stoppedBy } = operation;
+      if (earlier.has(operation) || stoppedBy !== null) continue;
+      if (hasRow(key) || events.find(({ command }) => "key" in command && command.key === key))
+        return (this.#missing = null);
+    }
+    return node;
+  }
+
+  /** Returns the error that blocks a run because of a missing node. */
+  errorFor(node: MissingNode): Error {
+    const { inspector, consumedThrough } = this.#executor;
+    return inspector.divergence(consumedThrough + 1, node.id, node);
+  }
+
   /** Blocks the run, and returns true, if its function has thrown where the state shows that the run got further. */
   maybeBlock(): boolean {
     const { state, isInTurn, inspector, consumedThrough } = this.#executor;
-    const key = isHalted(state) || isInTurn ? null : this.#contradiction();
+    if (isHalted(state) || isInTurn) return false;
+    const key = this.#contradiction();
     if (key !== null) this.#executor.block(inspector.divergence(consumedThrough + 1, key));
-    return key !== null;
+    return key !== null || this.#maybeBlockMissing();
+  }
+
+  #maybeBlockMissing(): boolean {
+    const { run, progress } = this.#executor;
+    const node = this.checkMissing((key) => run.pending(key) !== undefined);
+    // A replay in memory counts as evicted. It sees no rows and undoes nothing, so its caller decides.
+    if (node === null || progress.isEvicted) return false;
+    if (progress.state !== "live" && this.isUndecided) return false;
+    this.#executor.block(this.errorFor(node));
+    return true;
   }
 
   /**

@@ -78,9 +78,13 @@ export class RunInspector {
   }
 
   /** Builds the error for a history event whose operation the function has not created. */
-  divergence(historyIndex: number, expectedKey: string): NonDeterminismError {
+  divergence(
+    historyIndex: number,
+    expectedKey: string,
+    cause?: { readonly error: unknown },
+  ): NonDeterminismError {
     const { run, call } = this.#executor;
-    const thrown = call.throws?.first;
+    const thrown = cause ?? call.throws?.first;
     const error = new NonDeterminismError({
       workflowId: run.workflowId,
       expectedKey,

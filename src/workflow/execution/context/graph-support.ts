@@ -21,6 +21,7 @@ import { encodePayload } from "../../../model/values/payload-codec.ts";
 import { SagaCleanUp } from "../clean-up.ts";
 import type { DeadLettersNote } from "../executor.ts";
 import type { ChildrenChoice } from "../node-children.ts";
+import type { MissingNode } from "../open-throws.ts";
 import type { Operation } from "../operation.ts";
 import { type NodeKeys, RetriedKeys } from "../retried-keys.ts";
 import { countedAs, type Scope, scopeSegment } from "../scope.ts";
@@ -71,6 +72,8 @@ export class GraphSupport {
    * because they may become the leader.
    */
   readDeadLetters: (() => DeadLettersNote | null) | null = null;
+  /** Returns a node that waits to start and that the code does not have, for a replay before a deployment. */
+  findMissing: (() => MissingNode | null) | null = null;
   /** The steps that `defer` keeps from starting. */
   readonly #deferred = new Set<Operation>();
   readonly #calls: ScopeOperations;
@@ -272,6 +275,11 @@ export class GraphSupport {
    */
   threw(error: unknown): void {
     this.#executor.call.useThrows().open(error);
+  }
+
+  /** Reports that the graph fails at a missing node, so that the run is blocked unless it is being undone already (open-throws.ts). */
+  failedAt(node: MissingNode): void {
+    this.#executor.call.useThrows().openMissing(node);
   }
 
   /** Reports an error of a `flow` node that the graph survives, so that the run is blocked if only a replay throws it (open-throws.ts). */
