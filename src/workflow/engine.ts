@@ -10,6 +10,7 @@ import {
   NonDeterminismError,
   RuntimeClosedError,
   TypeNotRegisteredError,
+  UnknownGraphNodeError,
 } from "../errors/index.ts";
 import type { ActiveRun, Effect } from "../machine/effects.ts";
 import { canRetryNow } from "../machine/pauses.ts";
@@ -300,6 +301,9 @@ export class WorkflowEngine implements ExecutorOwner {
       // As a follower, this node guessed the answer to a marker and waited for the leader's record. None has come, so it replays the run to
       // decide and record the answer itself.
       if (executor.patches?.isGuessing) this.#cachedRuns.replay(slot, executor);
+      // A leader of 0.5.0 may have started to undo the graph since this node blocked it.
+      else if (executor.blockedBy?.cause instanceof UnknownGraphNodeError)
+        this.#cachedRuns.retry(slot);
       else if (!executor.call.throws?.maybeBlock())
         this.#stepTurn(slot, () => this.#dispatcher.maybeDispatch(slot, executor));
     }
