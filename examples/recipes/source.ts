@@ -7,7 +7,13 @@
  *   npx tsx examples/recipes/source.ts URL
  */
 import { Readable } from "node:stream";
-import { defineWorkflow, type StepContext, StepFailedError, WorkflowRuntime } from "raftwork";
+import {
+  defineWorkflow,
+  type StepContext,
+  StepFailedError,
+  StepInterruptedError,
+  WorkflowRuntime,
+} from "raftwork";
 import { loadConfig } from "raftwork/config";
 
 /** Small, to show the change of runs. A busy feed would use many thousands. */
@@ -70,7 +76,8 @@ const source = defineWorkflow(
     const after = await ctx
       .step("listen", (step) => listen(step, cursor), { heartbeatTimeout: "30s" })
       .catch((error: unknown) => {
-        if (!(error instanceof StepFailedError)) throw error;
+        if (!(error instanceof StepFailedError || error instanceof StepInterruptedError))
+          throw error;
         // The next run tries again. Endless retries would fill the history of this one.
         return cursor.after;
       });
