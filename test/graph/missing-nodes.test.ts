@@ -123,7 +123,7 @@ test.each([
   const pass = (ms: number) => at.scheduler.run({ untilMs: at.scheduler.now() + ms });
   const deploy = async () => {
     await pass(100);
-    await at.kill("n1");
+    at.kill("n1");
     await at.wait(at.start("n1", { workflows: [after] }));
   };
   await at.wait(at.node("n1").startWorkflow("article", { initialState: {} }, { workflowId: "a" }));
@@ -157,7 +157,7 @@ test("a follower that has blocked the run finishes the undo of a leader of 0.5.0
   undo = () => Promise.reject(new Error("down"));
   await pass(21_000);
   expect(at.core("n2").group.divergedRuns()).toHaveLength(1);
-  await at.kill("n1");
+  at.kill("n1");
   undo = () => undefined;
   await expect(at.wait(at.node("n2").getRun("a").waitForCompletion())).rejects.toMatchObject({
     cause: { code: "ERR_UNKNOWN_GRAPH_NODE" },

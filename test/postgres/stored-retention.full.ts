@@ -29,7 +29,7 @@ test("a follower's retention stays after all nodes have closed, and in a backup"
   await using server = await PostgresServer.start({ fsync: "off" });
   const url = await server.createDatabase();
   const log = () => postgresLog({ url, lease: "2m" });
-  const directory = await temporaryDirectory();
+  const directory = temporaryDirectory();
   const [file, dataDir] = [join(directory, "backup.rwb"), join(directory, "data")];
   {
     const lines: LogLine[] = [];
