@@ -446,6 +446,7 @@ export class PostgresHost implements RaftHost {
     this.#pollWithoutNotifications();
     // Notifications are lost while their connection is broken.
     if (nodes.length > 1) this.#messages.poll();
+    this.#messages.nodesChanged();
     this.#trimming.check();
     this.#membership.wake();
     this.#environmentCheck?.wake();

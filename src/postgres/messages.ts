@@ -10,7 +10,7 @@ import {
   RuntimeClosedError,
 } from "../errors/index.ts";
 import type { CallOptions } from "../transport/transport.ts";
-import type { Heartbeat } from "./heartbeat.ts";
+import type { Heartbeat, LiveNode } from "./heartbeat.ts";
 import { type Dependencies, Job } from "./job.ts";
 
 /** Handlers of calls, by method. */
@@ -24,9 +24,15 @@ interface Message {
   readonly bytes: Uint8Array;
 }
 
+interface PendingCall {
+  readonly target: LiveNode;
+  readonly settle: (answer: Message | Error) => void;
+}
+
 const DONE = "=done";
 const FAILED = "=failed";
 const UNKNOWN_METHOD = "=unknownMethod";
+const SILENT = "it sends no heartbeats to the database";
 /** Timeout of a call that asks for none, in ms. Its caller has to learn that a message was lost. */
 const TIMEOUT_MS = 3000;
 /** Size of one insert, in bytes, unless a single message needs more. */
@@ -50,8 +56,8 @@ export class Messages {
   readonly #heartbeat: Pick<Heartbeat, "replicaId" | "nodes" | "polling">;
   readonly #sends: Job;
   readonly #receives: Job;
-  /** Calls that wait for their answer, by number. Null ends one when this node closes. */
-  readonly #pending = new Map<number, (answer: Message | null) => void>();
+  /** Calls that wait for their answer, by number. */
+  readonly #pending = new Map<number, PendingCall>();
   /** Messages that are not sent yet. A call is withdrawn when its caller gives up. */
   readonly #outgoing = new Set<Message>();
   #calls = 0;
@@ -74,8 +80,7 @@ export class Messages {
       if (this.#isClosed) throw new RuntimeClosedError();
       const target = this.#heartbeat.nodes.find(({ nodeId }) => nodeId === peer);
       if (target?.isConnected !== true || this.#heartbeat.replicaId === 0) {
-        const reason = "it sends no heartbeats to the database";
-        throw new PeerUnreachableError({ peer, maybeDelivered: false, reason });
+        throw new PeerUnreachableError({ peer, maybeDelivered: false, reason: SILENT });
       }
       const message = { node: target.replicaId, call: (this.#calls += 1), method, bytes };
       const end = (error?: unknown): void => {
@@ -89,8 +94,8 @@ export class Messages {
       const timedOut = (): void => end(new CallTimeoutError({ peer, method, timeoutMs }));
       const timer = scheduler.setTimeout(timedOut, timeoutMs);
       abortSignal?.addEventListener("abort", aborted);
-      this.#pending.set(message.call, (answer) => {
-        if (answer === null) return end(new RuntimeClosedError());
+      const settle: PendingCall["settle"] = (answer) => {
+        if (answer instanceof Error) return end(answer);
         if (answer.method === DONE) {
           resolve(answer.bytes);
           return end();
@@ -98,7 +103,8 @@ export class Messages {
         const reason = answer.method === FAILED ? "failed" : "unknownMethod";
         const detail = Buffer.from(answer.bytes).toString();
         end(new RemoteCallError({ peer, method, reason, detail }));
-      });
+      };
+      this.#pending.set(message.call, { target, settle });
       this.#enqueue(message);
     });
   }
@@ -108,10 +114,21 @@ export class Messages {
     this.#receives.wake();
   }
 
+  /** Rejects the calls to nodes that have closed or fallen silent, as a broken connection would. */
+  nodesChanged(): void {
+    const { nodes } = this.#heartbeat;
+    for (const { target, settle } of this.#pending.values()) {
+      if (nodes.some((node) => node.replicaId === target.replicaId && node.isConnected)) continue;
+      settle(
+        new PeerUnreachableError({ peer: target.nodeId, maybeDelivered: true, reason: SILENT }),
+      );
+    }
+  }
+
   /** Rejects the calls in flight, and resolves when the statements in flight have ended. Idempotent. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    for (const settle of this.#pending.values()) settle(null);
+    for (const { settle } of this.#pending.values()) settle(new RuntimeClosedError());
     await Promise.all([this.#sends.stop(), this.#receives.stop()]);
   }
 
@@ -144,7 +161,7 @@ export class Messages {
     if (this.#isClosed) return;
     for (const row of rows) {
       this.activeAt = this.#parts.scheduler.now();
-      if (row.method.startsWith("=")) this.#pending.get(row.call)?.(row);
+      if (row.method.startsWith("=")) this.#pending.get(row.call)?.settle(row);
       else void this.#handle(row);
     }
   }
