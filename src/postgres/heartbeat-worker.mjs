@@ -52,6 +52,7 @@ for (;;) {
     else disconnect();
   } catch (error) {
     disconnect();
+    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a port has no origin
     parentPort.postMessage(error.message);
   }
   await delay(pulseMs);
