@@ -5,6 +5,7 @@
  * `pg` change no result, and its tracing sees no statement. No cancel request is sent, because that would end a commit's wait for the
  * synchronous standby and make the commit visible.
  */
+import { randomUUID } from "node:crypto";
 import type { Socket } from "node:net";
 import type * as Pg from "pg";
 import type { Logger } from "../util/logger.ts";
@@ -48,6 +49,8 @@ export class Connection {
   /** Called after each period without traffic. */
   onSilence = (): void => this.close(new Error("Connection timed out"));
   readonly client: Pg.Client & { processID?: number };
+  /** A comment that identifies this connection's statements on the server, even behind a pooler. */
+  readonly tag: string = `/*${randomUUID().slice(-12)}*/`;
   readonly #parts: ConnectionParts;
   readonly #socket: Socket;
   #reject: (error: Error) => void = ignore;
@@ -81,6 +84,16 @@ export class Connection {
       throw new Error(`No password: ${message}`, { cause });
     }
   };
+
+  /** Bytes received, including parts of a TLS record. */
+  get bytesRead(): number {
+    return this.#socket.bytesRead;
+  }
+
+  /** Bytes sent, including those that still wait in a buffer. */
+  get bytesWritten(): number {
+    return (this.client.connection.stream as Socket).bytesWritten;
+  }
 
   /** Connects and logs in. */
   open(): Promise<void> {

@@ -4,6 +4,7 @@
  * Every statement is a transaction of its own and leaves no state in the session, so a pooler in transaction mode works. Every statement
  * must be safe to repeat, because it is sent again if its connection breaks.
  */
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type * as Pg from "pg";
 import { InvalidArgumentError, RuntimeClosedError } from "../errors/index.ts";
 import { importModule } from "../util/import-module.cjs";
@@ -38,7 +39,7 @@ export interface Database {
 /** Options of a database. */
 export interface DatabaseOptions extends Pick<ConnectionParts, "url" | "password"> {
   readonly schema: string;
-  /** The listening connection is probed when it has been quiet for this long. @defaultValue 15 s, which is also the maximum */
+  /** A quiet listening connection is probed after this time, and an unanswered statement after half of it. @defaultValue 15 s, which is also the maximum */
   readonly leaseMs?: number | undefined;
 }
 
@@ -52,6 +53,11 @@ const SENDS_MAX = POOL_SIZE + 1;
 /** The same for conflicts between transactions, which occur if the default isolation level is above read committed. */
 const CONFLICTS_MAX = 50;
 const LOCKED_OUT_MS = 60_000;
+/** The slowest link that a statement is given time for, because buffers on the way hide its progress. */
+const BYTES_PER_MS_MIN = 16;
+/** Returns a row if the server works on a statement with a tag, has just answered it, or does not show what its sessions do. */
+const AT_WORK = `select from pg_stat_activity where case when pid = pg_backend_pid() then state is distinct from 'active'
+  else strpos(query, $1) > 0 and (wait_event_type is distinct from 'Client' or state_change > now() - $2 * interval '1 millisecond') end`;
 
 /** For libpq, `sslrootcert=system` means verify-full with the default authorities. `pg` takes it for a file, and uses the last `sslmode`. */
 export function urlForPg(url: string): string {
@@ -84,6 +90,7 @@ class PooledDatabase implements Database {
   cannotListen = false;
   readonly #parts: DatabaseOptions & ConnectionParts;
   readonly #schemaPrefix: string;
+  readonly #leaseMs: number;
   readonly #connections = new Set<Connection>();
   readonly #idle: Connection[] = [];
   /** Statements that wait for their turn, while as many run as the pool has connections. */
@@ -96,6 +103,7 @@ class PooledDatabase implements Database {
 
   constructor(parts: DatabaseOptions & ConnectionParts) {
     this.#parts = parts;
+    this.#leaseMs = Math.min(parts.leaseMs ?? Infinity, SILENCE_MS);
     const { host, port, database } = new Connection(parts).client;
     this.name = `${host}:${port}/${database} (schema ${parts.schema})`;
     this.#schemaPrefix = `${quoted(parts.schema)}.`;
@@ -118,10 +126,13 @@ class PooledDatabase implements Database {
         let connection = this.#idle.pop();
         while (connection?.isClosed === true) connection = this.#idle.pop();
         const isNew = connection === undefined;
+        let unwatch: (() => void) | undefined;
         try {
           connection ??= this.#newConnection();
           if (isNew) await connection.open();
-          const rows = await connection.run<Row>(statement, values, isBare && sends === 1);
+          unwatch = this.#watch(connection, (sends * this.#leaseMs) / 2);
+          const tagged = connection.tag + statement;
+          const rows = await connection.run<Row>(tagged, values, isBare && sends === 1);
           this.#deniedAt = Infinity;
           return rows;
         } catch (cause) {
@@ -135,6 +146,7 @@ class PooledDatabase implements Database {
           this.#deniedAt = isRefused ? Math.min(this.#deniedAt, performance.now()) : Infinity;
           throw error;
         } finally {
+          unwatch?.();
           if (connection?.isClosed === false) this.#idle.push(connection);
         }
       }
@@ -160,7 +172,7 @@ class PooledDatabase implements Database {
       if (!this.cannotListen) {
         await connection.run(`listen ${quoted(channel)}`);
         listener.isReady = true;
-        return probe(connection, Math.min(this.#parts.leaseMs ?? Infinity, SILENCE_MS));
+        return probe(connection, this.#leaseMs);
       }
     } catch (error) {
       this.cannotListen = ["0A000", "42601", "42883"].includes(codeOf(error));
@@ -178,6 +190,35 @@ class PooledDatabase implements Database {
   close(): void {
     this.#isClosed = true;
     this.reconnect();
+  }
+
+  /**
+   * Closes the connection if its next statement or the answer is lost, until the returned function is called. Time alone cannot tell, so
+   * another connection asks the server. A blocked event loop, a congested link or a full pooler delays that question too.
+   */
+  #watch(connection: Connection, periodMs: number): () => void {
+    const { bytesWritten } = connection;
+    let [bytesRead, waitedMs, isWatching] = [connection.bytesRead, 0, true];
+    const isSilent = (): boolean => isWatching && connection.bytesRead === bytesRead;
+    const check = async (): Promise<void> => {
+      waitedMs += periodMs;
+      if (isSilent() && connection.bytesWritten - bytesWritten <= waitedMs * BYTES_PER_MS_MIN) {
+        const atWork = await this.query(AT_WORK, [connection.tag, periodMs / 2]).catch(() => null);
+        // Both answers may arrive in the same iteration of the event loop.
+        await nextTurn();
+        if (atWork?.length === 0 && isSilent()) {
+          this.#parts.logger.warn({ database: this.name }, "a connection is silent; replacing it");
+          return connection.close();
+        }
+      }
+      bytesRead = connection.bytesRead;
+      if (isWatching) timer.refresh();
+    };
+    const timer = setTimeout(() => void check(), periodMs);
+    return () => {
+      isWatching = false;
+      clearTimeout(timer);
+    };
   }
 
   #newConnection(): Connection {

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { vi } from "vitest";
 import { reservePort } from "../support/ports.ts";
 import { query, serverDirectory, unprivileged } from "../support/postgres.ts";
@@ -13,6 +14,10 @@ import { EVENTUALLY } from "../support/waiting.ts";
 export class Proxy implements AsyncDisposable {
   /** If set, it gets the text of each statement, and returns true to break the connection once the server has answered. */
   losesAnswer: ((statement: string) => boolean) | null = null;
+  /** If set, it gets the text of each statement, and returns from where on that connection passes no more bytes. */
+  silences: ((statement: string) => "request" | "answer" | null) | null = null;
+  /** Limits each direction of new connections. */
+  bytesPerSecond = Infinity;
   #target: number | null = null;
   readonly #sockets = new Set<Socket>();
   readonly #listening = new WeakSet<Socket>();
@@ -59,22 +64,38 @@ export class Proxy implements AsyncDisposable {
       );
     }
     let isLosing = false;
+    const [toServer, toClient] = [server, client].map((to) => writer(to, this.bytesPerSecond));
     client.on("data", (bytes) => {
       const text = statementOf(bytes);
       if (text && this.losesAnswer?.(text)) isLosing = true;
       if (text?.includes("listen ")) this.#listening.add(client);
-      if (!this.#silent.has(client)) server.write(bytes);
+      const silentFrom = text && this.silences?.(text);
+      if (!this.#silent.has(client) && silentFrom !== "request") toServer(bytes);
+      if (silentFrom) this.#silent.add(client);
     });
     server.on("data", (bytes) => {
       if (this.#silent.has(client)) return;
-      if (!isLosing) client.write(bytes);
+      if (!isLosing) toClient(bytes);
       // ReadyForQuery follows the commit.
       else if (bytes.includes("Z\0\0\0\x05I", 0, "latin1")) client.destroy();
     });
   }
 }
 
-/** Returns the text of the last Parse or Query message. A message is a letter, a length, for Parse an empty name, and the text. */
+/** Returns a function that writes at a limited rate. Its buffer has no limit, so the sender sees no progress. */
+function writer(socket: Socket, bytesPerSecond: number): (bytes: Buffer) => unknown {
+  if (bytesPerSecond === Infinity) return (bytes) => socket.write(bytes);
+  let written = Promise.resolve();
+  const write = async (bytes: Buffer): Promise<void> => {
+    for (let at = 0; at < bytes.length; at += 1000) {
+      socket.write(bytes.subarray(at, at + 1000));
+      await delay(1_000_000 / bytesPerSecond);
+    }
+  };
+  return (bytes) => (written = written.then(() => write(bytes)));
+}
+
+/** Returns the text of the last Parse or Query message, without the connection's tag. A message is a letter, a length, for Parse an empty name, and the text. */
 function statementOf(bytes: Buffer): string | undefined {
   let text: string | undefined;
   for (let at = 0; at + 5 < bytes.length; at += 1 + bytes.readUInt32BE(at + 1)) {
@@ -83,13 +104,14 @@ function statementOf(bytes: Buffer): string | undefined {
     const offset = { P: 6, Q: 5 }[type];
     if (offset) text = bytes.toString("utf8", at + offset, bytes.indexOf(0, at + offset));
   }
-  return text;
+  return text?.replace(/\/\*.*?\*\//, "");
 }
 
-/** Starts PgBouncer in transaction mode in front of the server of `url`. */
+/** Starts PgBouncer in front of the server of `url`. */
 export async function startPgBouncer(
   url: string,
   poolSize = 3,
+  mode: "transaction" | "session" = "transaction",
 ): Promise<{ url: string } & AsyncDisposable> {
   const program = ["/usr/sbin/pgbouncer", "/usr/bin/pgbouncer"].find((path) => existsSync(path));
   if (program === undefined) throw new Error("PgBouncer is missing: apt-get install pgbouncer");
@@ -101,7 +123,7 @@ listen_addr = 127.0.0.1
 listen_port = ${port}
 unix_socket_dir =
 auth_type = any
-pool_mode = transaction
+pool_mode = ${mode}
 default_pool_size = ${poolSize}
 `;
   const file = join(directory, "pgbouncer.ini");
