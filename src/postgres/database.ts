@@ -4,7 +4,8 @@
  * Every statement is a transaction of its own and leaves no state in the session, so a pooler in transaction mode works. Every statement
  * must be safe to repeat, because it is sent again if its connection breaks.
  */
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { randomUUID } from "node:crypto";
+import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import type * as Pg from "pg";
 import { InvalidArgumentError, RuntimeClosedError } from "../errors/index.ts";
 import { importModule } from "../util/import-module.cjs";
@@ -19,7 +20,7 @@ export interface Database {
   readonly name: string;
   /** False while notifications do not arrive, so that the caller has to poll. */
   readonly isListening: boolean;
-  /** True if notifications will never arrive, as behind a pooler. */
+  /** True if notifications will never arrive, as behind a pooler in transaction mode. */
   readonly cannotListen: boolean;
   /** True if the server has done nothing but deny access for a minute. */
   readonly isLockedOut: boolean;
@@ -53,6 +54,8 @@ const SENDS_MAX = POOL_SIZE + 1;
 /** The same for conflicts between transactions, which occur if the default isolation level is above read committed. */
 const CONFLICTS_MAX = 50;
 const LOCKED_OUT_MS = 60_000;
+/** Time for a trial notification to arrive after its commit, in ms. */
+const NOTIFICATION_MS = 1000;
 /** The slowest link that a statement is given time for, because buffers on the way hide its progress. */
 const BYTES_PER_MS_MIN = 16;
 /** Returns a row if the server works on a statement with a tag, has just answered it, or does not show what its sessions do. */
@@ -164,12 +167,10 @@ class PooledDatabase implements Database {
     try {
       const connection = this.#newConnection();
       const listener = (this.#listener = { connection, isReady: false as boolean });
-      connection.client.on("notification", ({ payload = "" }) => onNotification(payload));
       await connection.open();
-      // A pooler announces a process id of its own. It would accept LISTEN, and pass the notifications to other clients.
-      const [server] = await connection.run<{ pid: number }>("select pg_backend_pid() as pid");
-      this.cannotListen = server?.pid !== connection.client.processID;
+      this.cannotListen = !(await this.#getsNotifications(connection));
       if (!this.cannotListen) {
+        connection.client.on("notification", ({ payload = "" }) => onNotification(payload));
         await connection.run(`listen ${quoted(channel)}`);
         listener.isReady = true;
         return probe(connection, this.#leaseMs);
@@ -190,6 +191,27 @@ class PooledDatabase implements Database {
   close(): void {
     this.#isClosed = true;
     this.reconnect();
+  }
+
+  /**
+   * Tries a notification, if a pooler or proxy announces a process id of its own. In transaction mode a client has a session only during a
+   * statement, so none passes by chance while the listener is idle. The channel is used once, because other clients may get that session.
+   */
+  async #getsNotifications(listener: Connection): Promise<boolean> {
+    const pid = "select pg_backend_pid() as pid";
+    const [own] = await listener.run<{ pid: number }>(pid);
+    if (own?.pid === listener.client.processID) return true;
+    const trial = `raftwork_trial_${randomUUID().slice(-12)}`;
+    const arrived = new Promise<boolean>((resolve) =>
+      listener.client.on("notification", ({ channel }) => channel === trial && resolve(true)),
+    );
+    await listener.run(`listen ${trial}`);
+    // A pooler in transaction mode usually lends the same session again, which then stops listening and answers the question.
+    const [other] = await this.query<{ pid: number }>(`unlisten ${trial}; notify ${trial}; ${pid}`);
+    const expired = delay(NOTIFICATION_MS, null, { ref: false }).then(() => nextTurn(false));
+    const hasArrived = other?.pid !== own?.pid && (await Promise.race([arrived, expired]));
+    await listener.run(`unlisten ${trial}`);
+    return hasArrived;
   }
 
   /**

@@ -286,6 +286,36 @@ describe("notifications", () => {
     for (const node of [a, b]) await node.close();
   });
 
+  test("nodes behind a pooler in session mode are notified, and do not poll", async () => {
+    await using pooler = await startPgBouncer(await server.createDatabase(), 8, "session");
+    await using _a = await open(pooler.url, "a", { lease: "3s" });
+    await using b = await open(pooler.url, "b", { lease: "3s" });
+    expect(await b.runWorkflow(tour, ["a", "b"])).toBe(2);
+    expect(lines.filter(({ message }) => message.includes("polling"))).toEqual([]);
+  });
+
+  test.each([1, 3])(
+    "none passes by chance in transaction mode, and other clients go on, with %d sessions",
+    async (sessions) => {
+      await using pooler = await startPgBouncer(await server.createDatabase(), sessions);
+      const [application, decided] = [await connect(pooler.url), new AbortController()];
+      const working = (async () => {
+        while (!decided.signal.aborted) await application.query("select pg_sleep(0.001)");
+      })();
+      const decisions = Array.from({ length: 20 }, async () => {
+        const database = await openDatabase({ url: pooler.url, schema: "raftwork" });
+        onTestFinished(() => database.close());
+        await database.listen("cluster", () => {});
+        return database.cannotListen;
+      });
+      const cannotListen = await Promise.all(decisions).finally(() => decided.abort());
+      await working;
+      expect(cannotListen).not.toContain(false);
+      const { rows } = await application.query("select pg_listening_channels() as channel");
+      expect(rows).not.toContainEqual({ channel: "cluster" });
+    },
+  );
+
   test("a listening connection that goes silent is replaced", async () => {
     const url = await server.createDatabase();
     await using proxy = new Proxy();
