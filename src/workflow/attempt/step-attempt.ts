@@ -57,7 +57,6 @@ export class StepAttempt {
   readonly #options: StepAttemptOptions;
   #clock: AttemptClock | null = null;
   #span: AttemptSpan | null = null;
-  #startedAt = 0;
 
   constructor(options: StepAttemptOptions) {
     this.#options = options;
@@ -67,7 +66,7 @@ export class StepAttempt {
 
   /** Time since the function was called, in whole ms. */
   get tookMs(): number {
-    return Math.floor(this.#options.node.scheduler.now() - this.#startedAt);
+    return Math.floor(this.step.tookMs);
   }
 
   get progress(): AttemptProgress {
@@ -84,7 +83,7 @@ export class StepAttempt {
   /** Calls the step's function. If that is synchronous, the owner may get `attemptEnded` before this returns. */
   start(): void {
     const { work, slot, node } = this.#options;
-    this.#startedAt = node.scheduler.now();
+    this.step.started();
     const { timeoutMs, totalTimeoutMs, heartbeatTimeoutMs } = work.settings;
     if ((timeoutMs ?? totalTimeoutMs ?? heartbeatTimeoutMs) !== null) this.#startClock();
     const span = activeTracing(node.logger)?.attempt(this.#options, slot.trace) ?? null;

@@ -110,6 +110,7 @@ export class StepRun implements StepContext {
   readonly nodeId: string;
   readonly #options: StepRunOptions;
   #lazyParts: StepParts | null = null;
+  #startedAt = 0;
   /** The streams that the attempt has opened; null if none. */
   streams: StepStreams | null = null;
 
@@ -117,6 +118,16 @@ export class StepRun implements StepContext {
     this.#options = options;
     this.attempt = options.attempt;
     this.nodeId = options.node.nodeId;
+  }
+
+  /** Called just before the function. */
+  started(): void {
+    this.#startedAt = this.#options.node.scheduler.now();
+  }
+
+  /** Time since the function was called, in ms. */
+  get tookMs(): number {
+    return this.#options.node.scheduler.now() - this.#startedAt;
   }
 
   get name(): string {
