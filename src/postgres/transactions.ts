@@ -6,6 +6,7 @@
  * linearizable read has shown that its run has ended.
  */
 
+import { hash } from "node:crypto";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import type { StepContext, StepFn } from "../api/context.ts";
@@ -63,6 +64,13 @@ const NAMES =
   "'{session_authorization,role,search_path,statement_timeout,extra_float_digits}'::text[]";
 const SETTINGS = `array(select current_setting(name) from unnest(${NAMES}) name)::text as settings`;
 const SET = `select set_config(name, value, $2) from unnest(${NAMES}, $1::text[]) setting (name, value) where current_setting(name) <> value`;
+/** The sessions that hold or await an advisory lock. One that commits is left out, because ending it would skip the synchronous standby. */
+const HOLDERS = `from pg_stat_activity where datname = current_database() and not (state = 'active' and query ~* '[[:<:]]commit[[:>:]]')
+  and pid = any (array(select pid from pg_locks where locktype = 'advisory' and objsubid = 1 and (classid::int8 << 32 | objid::int8) = $1))`;
+const CLOCK = "select extract(epoch from clock_timestamp())::text as seconds";
+const END_OLDER = `select pg_terminate_backend(pid) ${HOLDERS} and xact_start < to_timestamp($2)`;
+/** The server's clock is read this often, because a late answer makes an attempt look older than it is. */
+const CLOCK_READS = 3;
 const TRIES_MAX = 10;
 /** Keys outlive their runs for the sake of restored backups, and of abandoned attempts on stalled nodes. */
 const KEEP_UNTIL = "now() + interval '7 days'";
@@ -108,7 +116,7 @@ export function transactions<C>(pool: Pool<C>, options?: TransactionOptions): Tr
       for (let tries = 1; ; tries += 1) {
         const call: Call = { step, fn, committing };
         try {
-          await sql(client, isolation ? `begin isolation level ${isolation}` : "begin");
+          await beginAttempt(client, { table, step, isolation });
           return await commitOnce(client, table, call);
         } catch (error) {
           if (codeOf((error as Error | null)?.cause) === "42P01") hasTable = false;
@@ -143,12 +151,51 @@ export function transactions<C>(pool: Pool<C>, options?: TransactionOptions): Tr
   return { transaction };
 }
 
+function keyOf(step: StepRun): string {
+  const { core, hasSeededIds } = step.client as StepClient;
+  // Test runtimes with the same seed have the same idempotency keys.
+  return step.idempotencyKey + (hasSeededIds ? `/${core().clusterAdmin.info().clusterId}` : "");
+}
+
+/** Returns the advisory lock of a step. A workflow id has one open run, so of two attempts with the same lock, the earlier is abandoned. */
+function lockOf(table: string, step: StepRun): bigint {
+  return hash("sha256", `${table} ${keyOf(step)} ${step.workflowId}`, "buffer").readBigInt64BE();
+}
+
+/**
+ * Begins a transaction that holds its step's lock. First ends those that began before this attempt, because the server keeps the transaction
+ * of a vanished node for hours. The numbers of attempts give no such order: they start again in a fork, and can repeat after a crash.
+ */
+async function beginAttempt(
+  client: PgClient,
+  { table, step, isolation }: { table: string; step: StepRun; isolation: string | undefined },
+): Promise<void> {
+  const begin = isolation ? `begin isolation level ${isolation}` : "begin";
+  const lock = lockOf(table, step);
+  const [held] = await sql(client, `${begin}; select 1 where pg_try_advisory_xact_lock(${lock})`);
+  if (held) return;
+  await sql(client, "rollback");
+  let startedAt = 0;
+  for (let reads = 0; reads < CLOCK_READS; reads += 1) {
+    const [now] = await sql(client, CLOCK);
+    startedAt = Math.max(startedAt, Number(now?.["seconds"]) - step.tookMs / 1000);
+  }
+  const fields = { step: step.name };
+  const ended = await sql(client, END_OLDER, [`${lock}`, startedAt]).catch((err: unknown) =>
+    step.logger.warn(
+      { ...fields, ...caught(err) },
+      "cannot end the transaction of an earlier attempt",
+    ),
+  );
+  if (ended?.length) step.logger.warn(fields, "ended the transaction of an earlier attempt");
+  await sql(client, `${begin}; select pg_advisory_xact_lock(${lock})`);
+}
+
 /** Completes a transaction that has begun. Unlike an update, an upsert takes no predicate lock, so unrelated steps never conflict. */
 async function commitOnce(client: PgClient, table: string, call: Call): Promise<unknown> {
-  const { core, hasSeededIds, payloadBytesMax: limitBytes } = call.step.client as StepClient;
+  const { core, payloadBytesMax: limitBytes } = call.step.client as StepClient;
   const { clusterId } = core().clusterAdmin.info();
-  // Test runtimes with the same seed have the same idempotency keys.
-  const key = call.step.idempotencyKey + (hasSeededIds ? `/${clusterId}` : "");
+  const key = keyOf(call.step);
   const row = [key, clusterId, call.step.activeRun.workflowId, hexOfId(call.step.activeRun.runId)];
   const insert = `insert into ${table} (key, cluster, workflow_id, run_id, result, keep_until) select $1, $2, $3, $4, $5, ${KEEP_UNTIL}`;
   // Waits for another transaction that has the key. The start time identifies this one.
@@ -190,7 +237,8 @@ async function readOutcome(
 ): Promise<unknown> {
   // Claiming the key waits for a commit in progress.
   const read: Work = async (client) => {
-    await sql(client, "begin isolation level read committed");
+    const lock = `select pg_try_advisory_xact_lock(${lockOf(table, step)})`;
+    await sql(client, `begin isolation level read committed; ${lock}`);
     return commitOnce(client, table, { step, fn: () => Promise.reject(NOT_COMMITTED) });
   };
   const timeout = AbortSignal.timeout(OUTCOME_MS);
@@ -320,10 +368,10 @@ async function borrow(pool: Pool<unknown>, work: Work, signal: AbortSignal): Pro
 /** Runs a statement of Raftwork's own. Conflicts are not translated, nor are errors of the user's deferred constraints and triggers. */
 async function sql(client: PgClient, text: string, values?: unknown[]): Promise<Rows> {
   const unchanged = text === "commit" ? /^(?!08|5[378]|EPIPE)\w{5}$/ : /^40/;
-  const { rows } = await client.query(text, values).catch((error: unknown) => {
+  const results = await client.query(text, values).catch((error: unknown) => {
     throw unchanged.test(codeOf(error)) ? error : databaseError(error, DATABASE);
   });
-  return rows;
+  return [results].flat().at(-1)?.rows ?? [];
 }
 
 /** Keeps a lost connection from ending the process. The pool reports idle ones, and a client can fail before `connect` has resolved. */

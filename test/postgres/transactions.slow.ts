@@ -27,6 +27,7 @@ import { PostgresServer, query, serverDirectory, unprivileged } from "../support
 import { deferred } from "../support/promises.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { IS_FULL, testSeed } from "../support/suite.ts";
+import { Proxy as TcpProxy } from "./proxy.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } };
 const AGAIN = { retry: { initialInterval: 1 } };
@@ -194,6 +195,59 @@ describe("a repeated step", () => {
   });
 });
 
+describe("an open transaction", () => {
+  const blocked = () =>
+    expect.poll(() => query(url, "select 1 from pg_locks where not granted")).toHaveLength(1);
+
+  test.each(["retry", "fork", "restart"])("of a vanished node is ended by a %s", async (how) => {
+    await using proxy = new TcpProxy();
+    const [vanished, dataDir] = [latch(), temporaryDirectory()];
+    const first = transactions(openPool(await proxy.listen(url))).transaction(async (tx, step) => {
+      await insert(tx, "vanished");
+      proxy.silence("all", server.port);
+      vanished.open();
+      await once(step.abortSignal, "abort");
+    });
+    let calls = 0;
+    const fn: StepFn<unknown> = async (step) => {
+      if (++calls > 1) return db.transaction(save)(step);
+      if (how !== "retry") return first(step);
+      await Promise.race([first(step), vanished.opened]);
+      throw new Error("lost");
+    };
+    const one = defineWorkflow({ name: "one", version: 1 }, async (ctx) =>
+      ctx.step("s", fn, AGAIN),
+    );
+    let node = await openRuntime({ dataDir, workflows: [one] });
+    const run = await node.startWorkflow(one, undefined, { workflowId: "w" });
+    await vanished.opened;
+    if (how === "fork") await run.terminate().then(() => run.fork());
+    if (how === "restart") {
+      await node.close({ drain: 0 });
+      node = await openRuntime({ dataDir, workflows: [one] });
+    }
+    await node.getRun("w").waitForCompletion();
+    expect(await names()).toEqual(["a"]);
+  });
+
+  test("is not ended by an earlier attempt that arrives late", async () => {
+    let late: () => unknown;
+    let lateResult: unknown;
+    const second = db.transaction(async (tx) => {
+      lateResult = late();
+      await blocked();
+      return save(tx);
+    });
+    const fn: StepFn<number> = (step) => {
+      if (step.attempt > 1) return second(step);
+      late = () => db.transaction(save)(step);
+      throw new Error("lost");
+    };
+    expect(await runStep(fn, { retry: { initialInterval: 1, maximumAttempts: 2 } })).toBe(1);
+    expect(await lateResult).toBe(1);
+  });
+});
+
 describe("a transaction is rolled back", () => {
   const own = new RangeError("no stock");
   const invalid = (text: string): object => ({
@@ -341,6 +395,20 @@ describe("a commit that is in progress", () => {
     expect(compensated).toEqual(expected);
     expect(await names()).toHaveLength(expected.length);
     expect(lines.filter(({ message }) => message.includes("unknown"))).toEqual([]);
+  });
+
+  test("is not ended by the next attempt", async () => {
+    const commits = await holdCommits();
+    const fn: StepFn<number> = async (step) => {
+      const saved = db.transaction(save)(step);
+      if (step.attempt > 1) return saved;
+      await Promise.race([saved, commits.reached()]);
+      throw new Error("lost");
+    };
+    const result = runStep(fn, AGAIN);
+    await expect.poll(() => query(url, "select 1 from pg_locks where not granted")).toHaveLength(2);
+    commits.open();
+    expect(await result).toBe(1);
   });
 
   test("at a timeout of the last attempt gives the step its result", async () => {

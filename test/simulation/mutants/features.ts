@@ -78,8 +78,8 @@ export const FEATURE_MUTANTS: readonly Mutant[] = [
   }),
   mutant("postgres: a key for each attempt", "a retried transaction writes twice", {
     file: "src/postgres/transactions.ts",
-    original: "const key = call.step.idempotencyKey + ",
-    replacement: "const key = call.step.idempotencyKey + call.step.attempt + ",
+    original: "const key = keyOf(call.step)",
+    replacement: "const key = keyOf(call.step) + call.step.attempt",
     test: {
       file: "test/postgres/transactions",
       name: "returns the stored result %o and writes nothing",
