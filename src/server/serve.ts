@@ -304,7 +304,8 @@ async function listen(
 function listenAt(server: ServerType, host: string, port: number): Promise<AddressInfo> {
   return new Promise((resolve, reject) => {
     server.once("error", reject);
-    server.listen({ host, port }, () => {
+    // Without `exclusive`, the workers of node:cluster would all get the same free port.
+    server.listen({ host, port, exclusive: port === 0 }, () => {
       server.off("error", reject);
       resolve(server.address() as AddressInfo);
     });

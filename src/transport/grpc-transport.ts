@@ -168,6 +168,7 @@ export class GrpcWire implements Wire {
       };
     }
     server.addService(METHODS, handlers);
+    if (port === 0) bindExclusively(server);
     const address = formatAddress({ host, port });
     const bound = await new Promise<number>((resolve, reject) => {
       server.bindAsync(address, this.#credentials.server(), (error, boundPort) => {
@@ -249,6 +250,14 @@ export class GrpcWire implements Wire {
       "grpc.enable_channelz": 0,
     };
   }
+}
+
+/** Keeps the workers of node:cluster from sharing a port. The library has no option for that, but a private method passes its address to `listen`. */
+function bindExclusively(server: Server): void {
+  const bind = Reflect.get(server, "bindOneAddress") as (address: object, port: unknown) => unknown;
+  Reflect.set(server, "bindOneAddress", (address: object, port: unknown) =>
+    bind.call(server, { ...address, exclusive: true }, port),
+  );
 }
 
 /** Returns the listening servers, one for each bound address. The library keeps them in a private field; its version is pinned. */
