@@ -24,7 +24,7 @@ import type { RunName } from "../model/state/state-keys.ts";
 import type { HostFigures } from "../replica/host-figures.ts";
 import { checkLimits } from "../replica/options.ts";
 import { scheduleWorkflow } from "../schedules/schedule.ts";
-import { DataPaths } from "../storage/base/data-dir.ts";
+import { announceClose, DataPaths } from "../storage/base/data-dir.ts";
 import type { Keys } from "../storage/encryption/cipher.ts";
 import type { GroupSnapshot } from "../storage/group/snapshot.ts";
 import { detached } from "../util/async-context.ts";
@@ -555,6 +555,7 @@ export class NodeCore {
     this.#divergedRuns?.stop();
     this.#progressChecks?.stop();
     this.#keySource?.stop();
+    if (this.dataDir) announceClose(this.dataDir, drainMs);
     host.closing();
     if (group !== null) {
       const successor = this.#failure === null ? await group.drain(drainMs, true) : undefined;

@@ -47,7 +47,7 @@ export interface ThreadHostOptions extends Omit<ThreadData, "cells" | "dataDir">
   /** Locked by this process; released when the host ends. */
   readonly directory: DataDir;
   /** How long to wait for another process to close the database, in ms. */
-  readonly lockTimeoutMs: number;
+  readonly lockTimeoutMs: number | undefined;
   readonly logger: Logger;
   /** Keys for encryption at rest. @defaultValue none */
   readonly keys?: Keys | undefined;

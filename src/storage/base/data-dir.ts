@@ -23,7 +23,7 @@ import { syncDirectory } from "./durable-files.ts";
 export interface DataDirOptions {
   /** Path of the directory. It is created if it does not exist. */
   readonly dataDir: string;
-  /** Time to wait for a directory that is in use, in ms. @defaultValue 5,000 */
+  /** Time to wait for a directory that is in use, in ms. @defaultValue 5,000, not counting the time in which its holder is closing */
   readonly lockTimeoutMs?: number | undefined;
   /** Aborts the wait. */
   readonly signal?: AbortSignal | undefined;
@@ -32,6 +32,16 @@ export interface DataDirOptions {
 /** Interval between attempts to lock a directory that is in use, in ms. */
 const RETRY_MS = 25;
 const LOCK_TIMEOUT_MS = 5000;
+/** A close that takes this much longer than its drain is no longer waited for, in ms. */
+const CLOSE_MS = 30_000;
+
+/** The locks that this copy of the package holds, with the option `dataDir` of each. */
+const heldLocks = new Map<ProcessLock, string>();
+
+/** Lets the processes that wait for a directory know that its holder is closing. `dataDir` is the option that it was locked with. */
+export function announceClose(dataDir: string, drainMs: number): void {
+  for (const [lock, held] of heldLocks) if (held === dataDir) lock.closesWithin(drainMs + CLOSE_MS);
+}
 
 /**
  * Directories in use, by real path. The table is on `globalThis`, so that two copies of the package
@@ -39,9 +49,15 @@ const LOCK_TIMEOUT_MS = 5000;
  */
 const TABLE_KEY: unique symbol = Symbol.for("raftwork.dataDirs");
 
+/** Gets the longest time that the holder of a lock still needs to close, in ms; 0 if it is not closing. */
+type OnAnswer = (closesInMs: number) => void;
+
 /** The deadline for locking a directory. */
 export class LockDeadline {
-  readonly #endMs: number;
+  #endMs: number;
+  /** Until when the holder is closing, by its last answer. A step may block it, so that it gives no further one. */
+  #closingUntil = 0;
+  readonly #isDefault: boolean;
   readonly #signal: AbortSignal | undefined;
 
   constructor(options: Pick<DataDirOptions, "lockTimeoutMs" | "signal">) {
@@ -54,11 +70,17 @@ export class LockDeadline {
       });
     }
     this.#endMs = performance.now() + timeoutMs;
+    this.#isDefault = options.lockTimeoutMs === undefined;
     this.#signal = options.signal;
   }
 
+  readonly onAnswer: OnAnswer = (closesInMs) => {
+    if (this.#isDefault) this.#closingUntil = performance.now() + closesInMs;
+  };
+
   /** Waits until the next attempt, or rejects with `error` if the deadline has passed. */
   async pause(error: DataDirLockedError): Promise<void> {
+    if (performance.now() < this.#closingUntil) this.#endMs = performance.now() + LOCK_TIMEOUT_MS;
     const restMs = this.#endMs - performance.now();
     if (restMs <= 0) throw error;
     try {
@@ -151,10 +173,14 @@ export class DataDir extends DataPaths {
       );
     });
     const path = await realpath(options.dataDir);
-    const table = lockedDirectories();
     for (;;) {
-      const holder = table.has(path) ? "this process" : await DataDir.#tryAcquire(path, table);
-      if (holder instanceof DataDir) return holder;
+      const holder = await DataDir.#tryAcquire(path, deadline.onAnswer).catch((cause: unknown) => {
+        throw new StorageFailedError({ operation: "taking the data directory", cause });
+      });
+      if (holder instanceof DataDir) {
+        heldLocks.set(holder.#lock, options.dataDir);
+        return holder;
+      }
       await deadline.pause(new DataDirLockedError({ dataDir: path, by: holder }));
     }
   }
@@ -165,23 +191,27 @@ export class DataDir extends DataPaths {
     return this.#closing;
   }
 
-  static async #tryAcquire(path: string, table: Set<string>): Promise<DataDir | string> {
+  static async #tryAcquire(path: string, onAnswer: OnAnswer): Promise<DataDir | string> {
+    const table = lockedDirectories();
+    if (table.has(path)) {
+      await queryHolder(await lockAddress(path), onAnswer);
+      return "this process";
+    }
     // Add the entry before the first `await`, to exclude other callers in this process.
     table.add(path);
     let acquired: DataDir | null = null;
     try {
-      const lock = await ProcessLock.tryAcquire(await lockAddress(path));
+      const lock = await ProcessLock.tryAcquire(await lockAddress(path), onAnswer);
       if (typeof lock === "string") return lock;
       acquired = new DataDir(path, lock);
       return acquired;
-    } catch (cause) {
-      throw new StorageFailedError({ operation: "taking the data directory", cause });
     } finally {
       if (acquired === null) table.delete(path);
     }
   }
 
   async #close(): Promise<void> {
+    heldLocks.delete(this.#lock);
     await this.#lock.release();
     lockedDirectories().delete(this.path);
   }
@@ -240,17 +270,27 @@ export async function lockAddress(
 export class ProcessLock {
   readonly #server: Server;
   readonly #callers: ReadonlySet<Socket>;
+  #closingUntil = 0;
 
   private constructor({ server, callers }: Listening) {
     this.#server = server;
     this.#callers = callers;
+    server.on("connection", (socket) => {
+      const closesInMs = Math.ceil(this.#closingUntil - performance.now());
+      socket.end(closesInMs > 0 ? `${process.pid} ${closesInMs}` : `${process.pid}`);
+    });
+  }
+
+  /** Adds the rest of this time to the answers that callers get. */
+  closesWithin(timeMs: number): void {
+    this.#closingUntil = performance.now() + timeMs;
   }
 
   /** Acquires the lock, or returns a description of its holder, such as "process 1234". */
-  static async tryAcquire(address: string): Promise<ProcessLock | string> {
+  static async tryAcquire(address: string, onAnswer?: OnAnswer): Promise<ProcessLock | string> {
     const listening = await listen(address);
     if (listening !== null) return new ProcessLock(listening);
-    const holder = await queryHolder(address);
+    const holder = await queryHolder(address, onAnswer);
     if (holder !== null) return holder;
     // Nothing is listening, so the holder has crashed or has just released the lock.
     if (address.startsWith("/")) await rm(address, { force: true });
@@ -282,7 +322,6 @@ function listen(address: string): Promise<Listening | null> {
       socket.on("close", () => callers.delete(socket));
       // A client may disconnect before it reads the response, which is harmless.
       socket.on("error", () => {});
-      socket.end(String(process.pid));
     });
     server.once("error", (error: NodeJS.ErrnoException) => {
       if (error.code === "EADDRINUSE") resolve(null);
@@ -298,7 +337,7 @@ function listen(address: string): Promise<Listening | null> {
 }
 
 /** Returns a description of the process that listens on the address, or null if there is none. */
-function queryHolder(address: string): Promise<string | null> {
+function queryHolder(address: string, onAnswer?: OnAnswer): Promise<string | null> {
   return new Promise((resolve) => {
     let answer = "";
     const socket = connect({ path: address });
@@ -313,7 +352,11 @@ function queryHolder(address: string): Promise<string | null> {
     socket.on("data", (part: string) => {
       answer += part;
     });
-    socket.on("end", () => finish(describe(answer)));
+    socket.on("end", () => {
+      const [pid = "", closesInMs = 0] = answer.split(" ");
+      onAnswer?.(Number(closesInMs));
+      finish(describe(pid));
+    });
     socket.on("error", (error: NodeJS.ErrnoException) => {
       const isGone = error.code === "ECONNREFUSED" || error.code === "ENOENT";
       finish(isGone ? null : "another process");
