@@ -185,7 +185,7 @@ export interface RuntimeOptions<L = Logger> {
   inFlightBytesMax?: ByteSize | undefined;
   /** How long a call may wait for a leader and a commit, at most 5 min. @defaultValue 10 s */
   callTimeout?: Duration | undefined;
-  /** How long to wait for a data directory that another process still has locked. @defaultValue 5 s */
+  /** How long to wait for a data directory that another process still has locked. @defaultValue until that process has closed if it is closing, otherwise 5 s */
   lockTimeout?: Duration | undefined;
   /** How long `close()`, `cluster.leave()` and `closeOn` wait for steps in flight, unless the call has its own `drain`. @defaultValue 10 s */
   drain?: Duration | undefined;
@@ -243,7 +243,7 @@ export interface CheckedOptions extends HostChoice {
   /** If true, nothing is logged, not even to stderr. */
   readonly isSilent: boolean;
   readonly callTimeoutMs: number;
-  readonly lockTimeoutMs: number;
+  readonly lockTimeoutMs: number | undefined;
   readonly drainMs: number | undefined;
   readonly closeOn: readonly ClosingSignal[];
   /** Minimum log level; null if the user's logger decides. */
@@ -344,8 +344,8 @@ export function checkOptions(
       parseDuration(input.callTimeout ?? "10s", "callTimeout"),
       "WorkflowRuntime.open",
     ),
-    lockTimeoutMs: parseDuration(input.lockTimeout ?? "5s", "lockTimeout"),
-    drainMs: input.drain === undefined ? undefined : parseDuration(input.drain, "drain"),
+    lockTimeoutMs: optionalDuration(input.lockTimeout, "lockTimeout"),
+    drainMs: optionalDuration(input.drain, "drain"),
     closeOn: checkSignals(input.closeOn),
     ...checkHostChoice(input, environment),
     cluster: checkCluster(input),
@@ -707,4 +707,8 @@ function checkBusyPoll(input: boolean | undefined, variable: string | undefined)
     expected: isGiven ? "true or false" : '"on" or "off"',
     found: describeValue(isGiven ? input : variable),
   });
+}
+
+function optionalDuration(input: Duration | null | undefined, field: string): number | undefined {
+  return input === undefined || input === null ? undefined : parseDuration(input, field);
 }

@@ -129,7 +129,7 @@ function expectFit(options: ReturnType<typeof checkOptions>): void {
   const numbers = [
     options.turnTimeoutMs,
     options.callTimeoutMs,
-    options.lockTimeoutMs,
+    options.lockTimeoutMs ?? 0,
     options.watchdogMs,
     retention.ageMs ?? 0,
     retention.endedRunsMax ?? 0,

@@ -568,7 +568,7 @@ describe("options", () => {
       turnTimeoutMs: 10_000,
       onStuckTurn: "report",
       callTimeoutMs: 10_000,
-      lockTimeoutMs: 5000,
+      lockTimeoutMs: undefined,
       closeOn: [],
     });
     expect(checkOptions(undefined, { RAFTWORK_DATA_DIR: "/d" }).dataDir).toBe("/d");
