@@ -244,7 +244,7 @@ export interface CheckedOptions extends HostChoice {
   readonly isSilent: boolean;
   readonly callTimeoutMs: number;
   readonly lockTimeoutMs: number | undefined;
-  readonly drainMs: number | undefined;
+  readonly drainMs: number;
   readonly closeOn: readonly ClosingSignal[];
   /** Minimum log level; null if the user's logger decides. */
   readonly logLevel: LogLevel | null;
@@ -298,6 +298,8 @@ const KEYS = {
     "cluster",
   ],
 };
+/** Default time that running steps get to finish when the runtime closes. */
+export const DRAIN_MS = 10_000;
 /** Maximum size of a frame between nodes, unless `payloadBytesMax` needs more. */
 const FRAME_BYTES_MAX = 4 * 1024 * 1024;
 const HISTORY_VALUES_MIN = 10;
@@ -345,7 +347,7 @@ export function checkOptions(
       "WorkflowRuntime.open",
     ),
     lockTimeoutMs: optionalDuration(input.lockTimeout, "lockTimeout"),
-    drainMs: optionalDuration(input.drain, "drain"),
+    drainMs: optionalDuration(input.drain, "drain") ?? DRAIN_MS,
     closeOn: checkSignals(input.closeOn),
     ...checkHostChoice(input, environment),
     cluster: checkCluster(input),

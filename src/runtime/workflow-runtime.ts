@@ -31,11 +31,9 @@ import { type ClosingSignal, closeOnSignal } from "./host/closing-signals.ts";
 import { type ExecutionOptions, NodeCore } from "./node-core.ts";
 import { openCore, randomSeed } from "./node-parts.ts";
 import type { AnyLogger } from "./options/user-logger.ts";
-import { checkOptions, type RuntimeOptions } from "./options.ts";
+import { checkOptions, DRAIN_MS, type RuntimeOptions } from "./options.ts";
 import { RunClient, type RunClientOptions } from "./run-client.ts";
 
-/** Time that running steps get to finish when the runtime closes. */
-const DRAIN_DEFAULT: Duration = "10s";
 /** Period of the no-op timer that keeps the process alive, in ms. */
 const KEEP_ALIVE_MS = 2 ** 30;
 
@@ -136,7 +134,7 @@ function checkParts(parts: Partial<RuntimeParts> | undefined): RuntimeParts {
 export class WorkflowRuntime extends RunClient implements AsyncDisposable {
   readonly #core: NodeCore;
   readonly #callTimeoutMs: number;
-  #drain: Duration = DRAIN_DEFAULT;
+  #drainMs = DRAIN_MS;
   #graph: GraphNodeRegistry | null = null;
   #clusterCa: string | null = null;
   #dataDir: string | null = null;
@@ -199,7 +197,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
     runtime.#clusterCa = options?.cluster?.tls?.ca ?? null;
     runtime.#dataDir = resolve(core.dataDir ?? checked.dataDir);
     runtime.#auditLogger = checked.auditLogger;
-    runtime.#drain = checked.drainMs ?? DRAIN_DEFAULT;
+    runtime.#drainMs = checked.drainMs;
     runtime.#keepAlive();
     // With the embedded log, the lock of the data directory refuses a second runtime.
     if (options?.log !== undefined) {
@@ -239,7 +237,9 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
       ...clusterAdmin,
       leave: async (options) => {
         const known = ["drain", "callTimeout"];
-        const { drain = this.#drain, ...rest } = optionsObject("cluster.leave", options, { known });
+        const { drain = this.#drainMs, ...rest } = optionsObject("cluster.leave", options, {
+          known,
+        });
         await clusterAdmin.leave({ ...rest, drain });
         this.#release();
       },
@@ -360,7 +360,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
    * ```
    */
   async close(options?: { drain?: Duration | undefined }): Promise<void> {
-    const { drain = this.#drain } = optionsObject("close", options, { known: ["drain"] });
+    const { drain = this.#drainMs } = optionsObject("close", options, { known: ["drain"] });
     // Validate first, so that an invalid call closes nothing.
     const drainMs = parseTimeLeft(drain, "close.drain");
     try {
