@@ -331,3 +331,9 @@ test("41: an order of a stopped node ships from the restored one", async () => {
     /Nothing was left out.\nshipped the teapot\n$/,
   );
 });
+
+test("orders run while the leader closes, and its payment completes", async () => {
+  expect(await example("42-closing-leader.ts")).toMatch(
+    /Order 3 ran on new-\d\.\nThe payment completed on old\./,
+  );
+});
