@@ -20,7 +20,7 @@ export interface StateAt {
 export interface ExternalLog {
   readonly type: "postgres";
   /** @internal Returns the default of the option `watchdog`. */
-  defaultWatchdogMs(): number;
+  defaultWatchdogMs?(): number;
   /** @internal Opens a node. Its `dataDir` is "" if it has none. */
   open(node: OwnParts): Promise<NodeCore>;
   /** @internal Makes a state that of a new cluster. `confirm` gets a description of the target before anything is written. */

@@ -685,7 +685,7 @@ function checkWatchdog(
   { watchdog: input, log }: HostOptions,
   raftHost: HostChoice["raftHost"],
 ): number {
-  if (input === undefined && log !== undefined) return log.defaultWatchdogMs();
+  if (input === undefined && log?.defaultWatchdogMs) return log.defaultWatchdogMs();
   const watchdogMs = parseDuration(input ?? "15s", "watchdog");
   const refuse = (expected: string): never => {
     throw new InvalidArgumentError({ field: "watchdog", expected, found: describeValue(input) });

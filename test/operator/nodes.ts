@@ -129,7 +129,7 @@ export class Nodes extends MemoryNodes {
     for await (const page of overlay.scan({ gte: "", lt: "\u{10ffff}" }))
       keys.push(...page.map(({ key }) => key));
     return keys.filter(
-      (key) => !/^(machine|members|published\/.*|queueCycle\/.*|status\/\w+0)$/.test(key),
+      (key) => !/^(machine|retention|members|published\/.*|queueCycle\/.*|status\/\w+0)$/.test(key),
     );
   }
 

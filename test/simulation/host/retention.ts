@@ -5,7 +5,8 @@ import { type RunName, runKey } from "../../../src/model/state/state-keys.ts";
 import { expectRule } from "../core/violation.ts";
 
 /** Rows that belong to no run: those of the cluster and its queues, fences, and requests, which stay for the dedupe window. */
-const NOT_OF_A_RUN = /^(machine$|members$|published\/|queue|status\/[^/]+0$|requestTime\/)/;
+const NOT_OF_A_RUN =
+  /^(machine$|retention$|members$|published\/|queue|status\/[^/]+0$|requestTime\/)/;
 
 export class RetentionCheck {
   /** The retention of the nodes that start from now on. */
