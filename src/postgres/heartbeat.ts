@@ -58,6 +58,8 @@ interface BeatRow {
 const BEATS_PER_LEASE = 4;
 /** Longest time between two heartbeats, in ms, so that a node with a long lease does not look dead to those with the default. */
 const BEAT_INTERVAL_MAX_MS = 500;
+/** Time in which a leader that was blocked beyond its lease only serves the calls that have waited, in ms. The next step may block again. */
+const CATCH_UP_MS = 400;
 /** Share of the lease that the leader does not use, because clocks run at different rates. */
 const MARGIN = 0.1;
 /** A node without a successful heartbeat for this many intervals gives up leadership and fails reads. */
@@ -200,16 +202,10 @@ export class Heartbeat {
   }
 
   #tick(): void {
-    const { log, database, scheduler, logger, leaseMs, thread } = this.#parts;
+    const { log, database, scheduler, leaseMs } = this.#parts;
     const silentMs = Math.round(scheduler.now() - this.#tickedAt);
     this.#tickedAt = scheduler.now();
-    const watchdogMs = Math.max(leaseMs, thread?.coveredMs ?? 0);
-    if (silentMs > watchdogMs && log.hasFollowers) {
-      logger.warn(
-        { silentMs, leaseMs, watchdogMs },
-        "the main thread was blocked for longer than `lease` and `watchdog`, so other nodes may repeat this node's steps; raise `watchdog`, or compute in a worker thread",
-      );
-    }
+    if (silentMs > leaseMs && log.hasFollowers) this.#warnOfBlock(silentMs);
     if (this.#missedBeats === 0) for (const silence of this.#silence.values()) silence.beats += 1;
     else this.#unlocking.wake();
     if (this.#refusedBeats !== null) this.#refusedBeats += 1;
@@ -222,6 +218,23 @@ export class Heartbeat {
     log.stepDown();
     this.#observe(this.term, 0);
     log.rejectReads(new NoQuorumError({ group: ONLY_GROUP, database: database.name }));
+  }
+
+  #warnOfBlock(silentMs: number): void {
+    const { log, logger, leaseMs, thread } = this.#parts;
+    const coveredMs = thread?.coveredMs ?? 0;
+    const option = coveredMs === 0 ? "`lease`" : "`watchdog`";
+    if (silentMs > coveredMs) {
+      logger.warn(
+        { silentMs, leaseMs },
+        `the main thread was blocked for longer than ${option}, so other nodes may repeat this node's steps; raise ${option}, or compute in a worker thread`,
+      );
+    } else if (log.leaseTerm !== 0) {
+      logger.warn(
+        { silentMs },
+        'the main thread of the leader was blocked, and all runs waited; compute in a worker thread, or give the step runOn: "others"',
+      );
+    }
   }
 
   async #beat(): Promise<void> {
@@ -324,11 +337,12 @@ export class Heartbeat {
   }
 
   async #renew(): Promise<void> {
-    const { database, leaseMs, log } = this.#parts;
+    const { database, leaseMs, log, scheduler, thread } = this.#parts;
     const term = log.leaseTerm;
     if (term === 0) return;
     const until = this.#leaseEnd();
     const renewed = await database.query(RENEW, [leaseMs, term, this.replicaId]);
+    if (thread?.coveredMs && log.leaseLeftMs < 0) log.noStepsUntil = scheduler.now() + CATCH_UP_MS;
     if (renewed.length === 0) log.stepDown();
     else if (log.leaseTerm === term) log.leased(term, until);
   }

@@ -92,6 +92,8 @@ export class PostgresLog implements ReplicatedLog {
   hasListeners = false;
   /** Size of the rows that this node has appended, in bytes. */
   appendedBytes = 0;
+  /** The lease allows no step before this reading of the monotonic clock. */
+  noStepsUntil: number = -Infinity;
   /** Null before the first heartbeat. */
   databaseClock: ReportedClock | null = null;
   /** Returns the time of the database. */
@@ -212,7 +214,8 @@ export class PostgresLog implements ReplicatedLog {
   }
 
   hasLease(): boolean {
-    return this.leaseLeftMs >= 0;
+    const now = this.#parts.scheduler.now();
+    return now >= this.noStepsUntil && now <= this.#leaseUntil;
   }
 
   applied({ appliedIndex, generation }: AppliedPosition): void {

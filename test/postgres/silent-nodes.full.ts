@@ -67,7 +67,16 @@ describe("a step that blocks the main thread", () => {
       expect(await render(nodeId, Array(14).fill(900))).toBe("rendered");
     }
     expect(web.cluster.info().term).toBe(term);
-    expect(warnings).toEqual([]);
+    expect(warnings).toMatchObject([{ message: expect.stringContaining("all runs waited") }]);
+  });
+
+  test("lets the leader serve calls before the next such step", async () => {
+    const { web, render } = await start(await server.createDatabase());
+    let rendered = 0;
+    const renders = [1, 2, 3, 4, 5, 6].map(() => render("a", [2500]).then(() => (rendered += 1)));
+    await Promise.race(renders);
+    for (const _ of [1, 2, 3]) await web.startWorkflow("pdf", { blocks: [] });
+    expect(rendered).toBeLessThan(4);
   });
 
   test("completes through PgBouncer, for as long as `watchdog` allows", async () => {
