@@ -8,6 +8,7 @@
  * No run can bring leadership back from it. Every worker is a superset of a node without workflows.
  */
 import type { WorkflowInUse } from "../machine/active-runs.ts";
+import { isBuiltIn } from "../model/base/names.ts";
 import { isPublished, type PublishedWorkflow } from "../model/commands/published.ts";
 import { decodeAssignmentsAnswer, encodeStepAssignments } from "../model/commands/step-messages.ts";
 import { NO_BYTES } from "../raft/types.ts";
@@ -157,13 +158,13 @@ export class DefinitionWatch {
     return successors.sort((one, other) => other.runs - one.runs);
   }
 
-  /** Returns the first successor that responds and is not draining; null if there is none. */
-  async #firstOpen(successors: readonly Successor[]): Promise<Successor | null> {
+  /** Returns the first successor that responds and, unless `mayDrain`, is not draining; null if there is none. */
+  async #firstOpen(successors: readonly Successor[], mayDrain = false): Promise<Successor | null> {
     const { scheduler } = this.#options;
     const requests: Promise<Successor>[] = [];
     const first = (): Promise<Successor | null> => Promise.any(requests).catch(() => null);
     for (const successor of successors) {
-      requests.push(this.#assertOpen(successor));
+      requests.push(this.#assertOpen(successor, mayDrain));
       const open = await new Promise<Successor | null>((resolve) => {
         const timer = scheduler.setTimeout(() => resolve(null), HEAD_START_MS);
         void first()
@@ -176,7 +177,7 @@ export class DefinitionWatch {
   }
 
   /** Fetches a worker's status with an empty assignment. Term 0 keeps the worker from taking it for a request of its leader. */
-  async #assertOpen(successor: Successor): Promise<Successor> {
+  async #assertOpen(successor: Successor, mayDrain: boolean): Promise<Successor> {
     const none = { term: 0, leaderId: 0, replicaId: 0, appliedIndex: 0, contactLeftMs: 0 };
     const payload = encodeStepAssignments({
       ...none,
@@ -187,7 +188,10 @@ export class DefinitionWatch {
     const { nodeId } = successor;
     const answer = await sendStepRequest(nodeId, { method: "steps", payload }, this.#options);
     if (answer.type === "tooOld") return successor;
-    if (answer.type === "answered" && !decodeAssignmentsAnswer(answer.payload).isDraining)
+    if (
+      answer.type === "answered" &&
+      (mayDrain || !decodeAssignmentsAnswer(answer.payload).isDraining)
+    )
       return successor;
     throw new Error(`${nodeId} is draining or does not respond`);
   }
@@ -210,7 +214,10 @@ export class DefinitionWatch {
     workflows: readonly PublishedWorkflow[],
   ): Promise<void> {
     const { group, leadership, logger, scheduler, nodeId, incarnation } = this.#options;
-    const successor = await this.#firstOpen(successors);
+    const open = await this.#firstOpen(successors);
+    // The last worker needs a leader with its code for its last results, and a leader without workflows gives up nothing.
+    const mayDrain = open === null && workflows.every(({ name }) => isBuiltIn(name));
+    const successor = mayDrain && !this.#isStopped ? await this.#firstOpen(successors, true) : open;
     if (successor === null || this.#isStopped || !group.leads) return;
     const { replicaId } = successor;
     logger.info(
@@ -225,7 +232,7 @@ export class DefinitionWatch {
     await group.drain(DRAIN_MS);
     try {
       // The successor may have started to close during the drain.
-      if ((await this.#firstOpen([successor])) === null || this.#isStopped) return;
+      if ((await this.#firstOpen([successor], mayDrain)) === null || this.#isStopped) return;
       this.#pauses.set(replicaId, Math.min(4 * this.#pauseMs(replicaId), BETWEEN_TRANSFERS_MS));
       await leadership.transfer(replicaId);
       this.#pauses.delete(leadership.leader());

@@ -278,8 +278,12 @@ export class PostgresHost implements RaftHost {
     this.#watch.start();
   }
 
-  closing(): void {
+  draining(): void {
     this.#heartbeat.isClosing = true;
+  }
+
+  closing(): void {
+    this.draining();
     this.#publisher?.stop();
     this.#watch?.stop();
     this.#machine.checks.stop();

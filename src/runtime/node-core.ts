@@ -556,9 +556,10 @@ export class NodeCore {
     this.#progressChecks?.stop();
     this.#keySource?.stop();
     if (this.dataDir) announceClose(this.dataDir, drainMs);
+    host.draining?.();
+    const successor = this.#failure === null ? await group?.drain(drainMs, true) : undefined;
     host.closing();
     if (group !== null) {
-      const successor = this.#failure === null ? await group.drain(drainMs, true) : undefined;
       if (this.#failure === null) await host.transferToVoter(successor);
       if (this.#failure === null && this.dataDir) await this.#allowCompression(this.dataDir, group);
       this.#isStopped = true;

@@ -344,8 +344,16 @@ export class WorkflowEngine implements ExecutorOwner {
   drain(onDrained: () => void): void {
     const { assigned } = this;
     this.#dispatcher.drain(this.#slots.values(), assigned === null ? onDrained : () => {});
-    // The dispatcher is asked last, because this node may become the leader while its worker side drains.
-    assigned?.drain(() => this.#dispatcher.whenDrained(this.#slots.values(), onDrained));
+    if (assigned === null) return;
+    assigned.drain();
+    // Both must be drained at the same time, because attempts pass between them when this node gains or loses leadership.
+    const wait = (): void =>
+      assigned.whenDrained(() =>
+        this.#dispatcher.whenDrained(this.#slots.values(), () =>
+          assigned.delaysDrain ? wait() : onDrained(),
+        ),
+      );
+    wait();
   }
 
   /**

@@ -3,9 +3,9 @@ import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { defineQueue } from "../../src/index.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
-import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { PostgresNodes, stopServer } from "../support/postgres-nodes.ts";
+import { recordingLogger } from "../support/recording-logger.ts";
 import { range, some, testSeed } from "../support/suite.ts";
 
 afterAll(stopServer);
@@ -23,9 +23,10 @@ const KINDS = {
 };
 const DRAIN_MS = 4000;
 
-/** Opens nodes without workflows, which are the oldest, and the workers a, b and c. The leader is a, and only it has `legacy`. */
-async function open(log: string, { seed = 1, webs = ["web"] } = {}) {
+/** Opens nodes without workflows, which are the oldest, and the workers a, b and c. The leader is a. Only `owner` has `extra`. */
+async function open(log: string, { seed = 1, webs = ["web"], owner = "a" } = {}) {
   const calls: { id: string; nodeId: string; attempt: number; at: number }[] = [];
+  const lines = [];
   const body = async (ctx, { ms = 10, kind = "once", starts = false }) => {
     const call = async ({ nodeId, attempt, client }) => {
       calls.push({ id: ctx.workflowId, nodeId, attempt, at: now() });
@@ -35,12 +36,12 @@ async function open(log: string, { seed = 1, webs = ["web"] } = {}) {
     };
     return ctx.step("call", call, KINDS[kind]);
   };
-  const [job, legacy] = ["job", "legacy"].map((name) => defineWorkflow({ name, version: 1 }, body));
-  const workflows = { a: [job, legacy], b: [job], c: [job] };
+  const [job, extra] = ["job", "extra"].map((name) => defineWorkflow({ name, version: 1 }, body));
+  const workflows = { a: [job], b: [job], c: [job], [owner]: [job, extra] };
   const postgres = (shared, pump) => new PostgresNodes({ ...shared, hasDefaults: true }, pump);
   const cluster = new SimulatedCluster(
     [...webs, "a", "b", "c"],
-    { seed, logger: silentLogger },
+    { seed, logger: recordingLogger(lines) },
     {
       nodes: log === "PostgreSQL" ? postgres : undefined,
       nodeOptions: (nodeId, options) => ({
@@ -73,6 +74,7 @@ async function open(log: string, { seed = 1, webs = ["web"] } = {}) {
     web,
     job,
     calls,
+    lines,
     now,
     advance,
     wait,
@@ -125,10 +127,10 @@ describe.each(["the embedded log", "PostgreSQL"])("on %s", (log) => {
 
   test("steps that only the closing leader could run wait, and delay no others", async () => {
     const shop = await open(log);
-    const payment = shop.run({ ms: 2000 }, "legacy");
+    const payment = shop.run({ ms: 2000 }, "extra");
     await shop.advance(100);
     const closed = shop.close("a");
-    void shop.run({}, "legacy");
+    void shop.run({}, "extra");
     const onLeader = shop.run({ kind: "leader" });
     await shop.load(2500);
     await shop.wait(closed);
@@ -173,6 +175,52 @@ describe.each(["the embedded log", "PostgreSQL"])("on %s", (log) => {
     );
     await shop.advance(500);
     expect([...leaders]).toEqual(["c"]);
+  });
+
+  test("a step on another node survives a leader that is killed while it closes", async () => {
+    const shop = await open(log);
+    await shop.consume();
+    void shop.close("a");
+    void shop.run({ ms: 3000 });
+    await shop.advance(200);
+    shop.cluster.kill("a");
+    await shop.expectNoHarm();
+  });
+
+  test.each(some([0, 5, 50, 400, 2000], 1))(
+    "new code does not wait for a closing leader, even if its node closes %d ms later",
+    async (ms) => {
+      const shop = await open(log, { owner: "b", webs: ["web", "web2", "web3", "web4"] });
+      await shop.wait(shop.close("c"));
+      const payment = shop.run({ ms: 3500 });
+      await shop.advance(100);
+      const [closed, before] = [shop.close("a", 8000), shop.now()];
+      void shop.run({}, "extra");
+      await shop.cluster.until(() => shop.cluster.nodes.core("b").group.leads);
+      expect(shop.now() - before).toBeLessThan(1500);
+      await shop.advance(ms);
+      await shop.wait(Promise.all([closed, shop.close("b", ms === 0 ? 0 : DRAIN_MS)]));
+      await shop.wait(shop.cluster.start("b"));
+      expect(await shop.wait(payment)).toBe("a");
+    },
+  );
+
+  test("the last worker commits its result while it closes, after its leader died", async () => {
+    const shop = await open(log, { webs: ["web", "web2", "web3", "web4"] });
+    await shop.wait(shop.close("c"));
+    void shop.run({ ms: 1500, kind: "onB" });
+    await shop.advance(1200);
+    const closed = shop.close("b", 8000);
+    shop.cluster.kill("a");
+    await shop.wait(closed);
+    await shop.wait(shop.cluster.start("b"));
+    await shop.expectNoHarm();
+  });
+
+  test("a node without workflows logs no warning about the runs of the workers", async () => {
+    const shop = await open(log);
+    await shop.wait(shop.run());
+    expect(JSON.stringify(shop.lines)).not.toContain("waiting for its definition");
   });
 
   test("a transfer aborts no step of the leader", async () => {

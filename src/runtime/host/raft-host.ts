@@ -73,7 +73,9 @@ export interface RaftHost {
   leaderChanged(notice: LeaderNotice, deliver: () => void): void;
   /** Starts advertising this node's registered workflows to other nodes. */
   publish(): void;
-  /** Called when the node is about to close. It starts no more work for other nodes. */
+  /** Called before the drain of a close, during which a leader keeps doing its work. */
+  draining?(): void;
+  /** Called after that drain. It starts no more work for other nodes. */
   closing(): void;
   /** Opens a view of the state on disk, which the caller must close. */
   openSnapshot(): GroupSnapshot;

@@ -123,7 +123,8 @@ export class AppliedEffects {
     // A fork already has a history, so it is hydrated like an existing run.
     const executor = forkedFrom === undefined ? this.#cachedRuns.start(slot) : null;
     if (executor !== null) executor.append(event);
-    else if (this.#cachedRuns.definitionOf(slot) === undefined) {
+    else if (this.#assigned === null && this.#cachedRuns.definitionOf(slot) === undefined) {
+      // In a cluster another node may have the definition, and the leader warns if none has.
       const { workflowId, workflowName, workflowVersion } = run;
       this.#logger.warn(
         { workflowId, workflowName, workflowVersion },

@@ -2,6 +2,8 @@
  * The drain of a node that closes or leaves. A leader keeps leading until its attempts have ended, because its successor may lack their
  * code, or close too. Meanwhile it assigns new steps to the nodes that stay. Only for the last moment does it start no step at all, so that
  * the short ones end under this leader. A follower can become the leader during its drain, and then does the same.
+ *
+ * Leadership moves earlier only to an open node that has code which runs wait for (cluster/definition-watch.ts).
  */
 import type { WorkflowInUse } from "../../machine/active-runs.ts";
 import { isPublished, type PublishedWorkflow } from "../../model/commands/published.ts";

@@ -717,6 +717,9 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       const elapsedMs = this.#elapsedMs.bind(this);
       const options = { owner, work, number, isStartRecorded, isContinued, elapsedMs };
       this.#attempt = remoteAttempt(this, options, worker);
+      // A leader that closes is often killed before it has finished, and the attempt must survive that.
+      if (owner.isDraining && owner.hasMoreToReport && !isContinued && !this.placement?.queueKey)
+        this.#recordWorker(this.#attempt);
       return;
     }
     const attempt = new StepAttempt({

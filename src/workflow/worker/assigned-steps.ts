@@ -104,6 +104,7 @@ export class AssignedSteps {
   /** True once no leader has been known for `LEADERLESS_MS`. */
   #isCutOff = false;
   #onDrained: (() => void)[] = [];
+  #endSignOffDelay: (() => void) | null = null;
   #signingOff: Promise<void> | null = null;
   /** Progress of `stop`. `telling`: released attempts are still being reported. `over`: nothing is accepted or reported. */
   #stopped: "no" | "telling" | "over" = "no";
@@ -246,13 +247,22 @@ export class AssignedSteps {
     }
   }
 
-  /** Refuses new attempts until the matching `endDrain`. Calls back when none is running here and this node has signed off. */
-  drain(onDrained: () => void): void {
+  /** Refuses new attempts until the matching `endDrain`. */
+  drain(): void {
     this.#drains += 1;
-    this.#onDrained.push(onDrained);
     // The leader learns of the drain at once, so that it waits for this node's attempts if it closes too.
     if (this.count > 0) void this.#mustStay();
+  }
+
+  /** Calls back when no attempt is running here and this node has signed off. */
+  whenDrained(onDrained: () => void): void {
+    this.#onDrained.push(onDrained);
     this.#checkDrained();
+  }
+
+  /** True while a drain has to wait for an attempt or its result. */
+  get delaysDrain(): boolean {
+    return (this.#drains > 0 && this.count > 0) || this.#hasUnappliedResults();
   }
 
   /** Resolves when the leader has the latest heartbeats of the attempts in flight. */
@@ -289,6 +299,7 @@ export class AssignedSteps {
       });
     });
     this.#stopped = "over";
+    this.#endSignOffDelay?.();
     this.#reporter?.end();
   }
 
@@ -490,8 +501,16 @@ export class AssignedSteps {
 
   async #requestSignOff(): Promise<void> {
     const { scheduler } = this.#options;
-    while (this.#hasUnappliedResults() || (await this.#mustStay()))
-      await new Promise<void>((resolve) => scheduler.setTimeout(resolve, SIGN_OFF_RETRY_MS));
+    while (this.#hasUnappliedResults() || (await this.#mustStay())) {
+      if (this.#stopped === "over") return;
+      await new Promise<void>((resolve) => {
+        const timer = scheduler.setTimeout(resolve, SIGN_OFF_RETRY_MS);
+        this.#endSignOffDelay = () => {
+          scheduler.clearTimeout(timer);
+          resolve();
+        };
+      });
+    }
   }
 
   /** A leader may go before it commits a result that it has acknowledged. The next one then asks this node for it. */

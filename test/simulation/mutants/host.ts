@@ -14,8 +14,8 @@ function hostPatch(name: string, story: string, patch: Mutant["patches"][number]
 export const HOST_MUTANTS: readonly Mutant[] = [
   hostPatch("host: bad day, closed without a drain", "a planned stop does not wait for its steps", {
     file: "src/runtime/node-core.ts",
-    original: "await group.drain(drainMs, true)",
-    replacement: "await group.drain(0, true)",
+    original: "await group?.drain(drainMs, true)",
+    replacement: "await group?.drain(0, true)",
   }),
   hostPatch("host: bad day, one voter acknowledges", "calls do not wait for the founding nodes", {
     file: "src/workflow/apply/apply-loop.ts",
