@@ -187,8 +187,7 @@ describe("a clock that is 30 days ahead", () => {
       await at.advance(1000);
       if (isCorrected) at.skewsMs.clear();
       await at.wait(Promise.all([at.start("n2"), at.start("n3")]));
-      await at.wait(at.node("n1").cluster.transfer({ to: "n1" }));
-      await at.waitForLeader();
+      await at.leadBy("n1");
       expect(await logAheadMs(at, "n1")).toBeLessThan(1000);
     },
   );

@@ -241,7 +241,7 @@ export class NodeHost implements RaftHost {
   }
 
   async transferToVoter(to?: string): Promise<void> {
-    await this.cluster?.transferToVoter(to);
+    await this.cluster?.transferToVoter(to, true);
   }
 
   fail(error: unknown): void {
