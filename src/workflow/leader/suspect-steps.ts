@@ -96,6 +96,7 @@ export class SuspectSteps {
   clear(): void {
     this.#waiting.clear();
     for (const task of this.#trials.keys()) this.#endTrial(task);
+    for (const task of this.#survivals.keys()) this.#clearTimer(this.#survivals, task);
     this.#passed = 0;
   }
 
