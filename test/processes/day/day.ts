@@ -50,7 +50,13 @@ class Container {
   constructor(settings: Settings, more: object, directory: string) {
     this.settings = settings;
     const argument = JSON.stringify({ ...settings, ...more });
-    const env = { ...process.env, TMPDIR: directory, NODE_ENV: "production" };
+    // The test runner asks for an inline Raft host, which is not the default and does not survive a blocking step.
+    const env = {
+      ...process.env,
+      TMPDIR: directory,
+      NODE_ENV: "production",
+      RAFTWORK_RAFT_HOST: "",
+    };
     this.#child = fork(new URL("shop.mjs", import.meta.url), [argument], { env, execArgv: [] });
     this.#child.on("message", ({ id, ...answer }: { id: number }) => this.#answers[id]?.(answer));
     this.#exited = once(this.#child, "exit");
