@@ -236,10 +236,16 @@ export class RaftLog {
     return this.#applying < this.#maxAppliable(allowUnstable);
   }
 
-  /** Entries from `index` to the end, limited to `maxBytes`, but at least one. */
-  entriesFrom(index: number, maxBytes: number): readonly Entry[] | Compacted | Unavailable {
+  /** Entries from `index` to the end, limited to `maxBytes` and `maxCount`, but at least one. */
+  entriesFrom(
+    index: number,
+    maxBytes: number,
+    maxCount: number = Infinity,
+  ): readonly Entry[] | Compacted | Unavailable {
     const last = this.lastIndex();
-    return index > last ? NO_ENTRIES : this.slice(index, last + 1, maxBytes);
+    return index > last
+      ? NO_ENTRIES
+      : this.slice(index, Math.min(last + 1, index + maxCount), maxBytes);
   }
 
   /** Entries with low <= index < high, limited to `maxBytes`, but at least one. */

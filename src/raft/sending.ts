@@ -6,6 +6,9 @@ import type { Peer } from "./peer.ts";
 import type { Progress } from "./progress.ts";
 import { NO_BYTES, NO_ENTRIES, type PeerId } from "./types.ts";
 
+/** A probe carries this share of `maxEntriesPerMessage`, because it is repeated until the peer has written it. */
+const PROBE_SHARE = 1 / 16;
+
 /** Sends entries, or an empty message with the commit index, unless the peer is paused. */
 export function sendAppend(peer: Peer, to: PeerId): void {
   maybeSendAppend(peer, to, { sendIfEmpty: true });
@@ -28,9 +31,11 @@ export function maybeSendAppend(
   if (typeof logTerm === "string") return maybeSendSnapshot(peer, to, progress);
   // With a full window only empty messages are sent. Their responses free the window if all the messages that filled it were lost.
   const isFull = progress.state === "replicate" && progress.inflights.isFull();
+  const { maxSizePerMessage, maxEntriesPerMessage: most } = peer.config;
+  const count = progress.state === "probe" ? Math.ceil(most * PROBE_SHARE) : most;
   const entries = isFull
     ? NO_ENTRIES
-    : peer.log.entriesFrom(progress.next, peer.config.maxSizePerMessage);
+    : peer.log.entriesFrom(progress.next, maxSizePerMessage, count);
   if (entries === "compacted") return maybeSendSnapshot(peer, to, progress);
   // The host is fetching them. The peer's next response triggers a retry.
   if (entries === "unavailable") return false;

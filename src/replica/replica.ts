@@ -52,6 +52,8 @@ import { type FlushWork, flushOf, StorageWork } from "./storage-work.ts";
 
 /** Bytes of entries in flight to one peer. Half of the transport's queue, which drops what it cannot hold. */
 const PEER_WINDOW_BYTES = 16 * 1024 * 1024;
+/** Entries in one message. Reading and encoding them takes about 2 ms, far less than an election timeout. */
+const MESSAGE_ENTRIES = 256;
 
 /** One group on one node. */
 export class Replica implements ReplicatedLog {
@@ -450,6 +452,7 @@ function makeCore<R>(options: ReplicaOptions<R>): RawNode {
     applied: store.appliedIndex,
     asyncStorageWrites: true,
     maxSizePerMessage: limits.entryBytesMax,
+    maxEntriesPerMessage: MESSAGE_ENTRIES,
     maxInflightBytes: Math.max(PEER_WINDOW_BYTES, limits.entryBytesMax),
     largeEntryBytes: LARGE_ENTRY_BYTES,
     expectedEntryBytes: limits.payloadBytesMax,

@@ -211,3 +211,33 @@ describe("a large entry", () => {
     expect(follower.role !== "follower").toBe(campaigns);
   });
 });
+
+describe("a peer that lacks thousands of small entries", () => {
+  function leaderWithLongLog(): Peer {
+    const peer = leaderOfTwo({ maxEntriesPerMessage: 256 });
+    feed(peer, { type: "unreachable", from: 2 });
+    for (let count = 1; count < 5000; count += 1) propose(peer, "x");
+    takeMessages(peer);
+    return peer;
+  }
+
+  test("does not get them again for each heartbeat that it answers", () => {
+    const peer = leaderWithLongLog();
+    for (let round = 0; round < 10; round += 1)
+      feed(peer, { type: "heartbeatResponse", from: 2, term: peer.term });
+    expect(appends(peer).flatMap(({ entries }) => entries).length).toBeLessThan(256);
+  });
+
+  test("gets each once, a few hundred at a time", () => {
+    const peer = leaderWithLongLog();
+    const sent = [1];
+    while (sent.length < 5000) {
+      feed(peer, { type: "appendResponse", from: 2, term: peer.term, index: sent.length });
+      const entries = appends(peer).flatMap((message) => message.entries);
+      expect(entries.length).toBeGreaterThan(0);
+      expect(entries.length).toBeLessThanOrEqual(512);
+      sent.push(...entries.map(({ index }) => index));
+    }
+    expect(sent).toEqual(Array.from({ length: 5000 }, (_, at) => at + 1));
+  });
+});
