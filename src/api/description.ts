@@ -249,7 +249,7 @@ export interface RunDescription extends RunSummary {
   readonly newKeys?: readonly string[] | undefined;
   /** In a fork without `children`: keys of the children that may start over, and repeat their completed steps. Absent if there are none. */
   readonly restartedChildren?: readonly string[] | undefined;
-  /** The messages that it had not handled when it failed or timed out, and those that it may not have handled. Empty once it is forked or dismissed. */
+  /** The messages that it had not handled when it failed or timed out, those that it may not have handled, and the signals with start that it completed without. Empty once it is forked or dismissed. */
   readonly unhandledMessages: readonly UnhandledMessage[];
   /** The first 100 signals that a running or completed run has received, and that no wait or handler has consumed. */
   readonly unconsumedSignals: readonly UnconsumedSignal[];
@@ -266,7 +266,7 @@ export interface UnhandledMessage {
   readonly index: number;
   /** When the run accepted it, in ms since 1970. */
   readonly time: number;
-  /** True if a repetition with the same id counts as a duplicate, because the message has started the run or may be handled. */
+  /** True if a repetition with the same id counts as a duplicate, because the message has started the run or may be handled, or the run has completed. */
   readonly needsNewId: boolean;
   /** Present if its work may or may not have started. Look for its effect before you send it again. */
   readonly mayBeHandled?: true | undefined;

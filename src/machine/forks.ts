@@ -57,6 +57,7 @@ import { copyOf, type Entry, entryOf, putRunRecord, recordEvent } from "./run-ev
 import { findRun, type RunView, readHead, recordsOf } from "./run-view.ts";
 import { startResult } from "./start-policy.ts";
 import { startRun } from "./starts.ts";
+import { hasFreedIds } from "./unhandled.ts";
 
 /**
  * Starts a fork. A repeated request gets its first outcome, except after `stale`: the caller then sends a new plan under the same request
@@ -342,7 +343,7 @@ class Fork {
     }
     // The fork handles the update again, but a result that a caller has received must not change. So the fork's copy gets a new id, unless
     // the id is unknown or was freed, or the fork repairs the update's failure.
-    const isFree = known?.outcome !== "done" && (from.flags & RUN_FLAGS.freedIds) !== 0;
+    const isFree = known?.outcome !== "done" && hasFreedIds(from);
     const keepsId = known === undefined || (isSameId && (isFree || this.#repairs(known)));
     const requestId = keepsId ? command.requestId : mixed(command.requestId, run.runId);
     this.#retain(run, requestId, { kind: "update" });

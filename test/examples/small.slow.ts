@@ -337,3 +337,9 @@ test("orders run while the leader closes, and its payment completes", async () =
     /Order 3 ran on new-\d\.\nThe payment completed on old\./,
   );
 });
+
+test("a payment whose run is cancelled is booked once by the next run", async () => {
+  expect(await example("43-repeated-signals.ts")).toContain(
+    "The account was cancelled.\nBooked 50.\nAnother repeat starts a run: false.",
+  );
+});

@@ -42,8 +42,8 @@ function openBank() {
 
 describeModes(MODES, (mode, test) => {
   for (const end of ["terminate", "cancel", "runTimeout", "failure"] as const) {
-    test(`after ${end}, waiting messages are accepted again, and the one that was in progress is not`, async () => {
-      const { account, sender, booked } = openBank();
+    test(`after ${end}, a message is accepted again unless its step had started`, async () => {
+      const { account, sender, broken, booked } = openBank();
       await using runtime = await openIn(mode, [account]);
       const send = sender(runtime);
       const run = await send.signal("first", end === "runTimeout" ? { runTimeout: "90s" } : {});
@@ -58,9 +58,10 @@ describeModes(MODES, (mode, test) => {
       );
       const again = run.signal("pay", "s", { signalId: "s" });
       expect((await errorOf(again)).code).toBe("ERR_RUN_ENDED");
+      broken.clear();
       for (const id of ["first", "bad", "s", "s"]) await send.signal(id);
       expect([await send.update("u"), await send.update("u")]).toEqual(["u", "u"]);
-      expect(booked()).toEqual(["first", "s", "u"]);
+      expect(booked()).toEqual(["first", ...(end === "failure" ? [] : ["bad"]), "s", "u"]);
       const { needsLook } = await runtime.getRun("ada", { runNumber: 1 }).describe();
       expect(needsLook).toBe(end === "terminate" || end === "cancel" ? null : "messages");
     });

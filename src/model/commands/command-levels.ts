@@ -112,8 +112,14 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
   ],
   // Resume: step_key.
   [18, new Map([[8, LEVELS.parkedSteps]])],
-  // RunComplete: all_seen.
-  [20, new Map([[5, 2]])],
+  // RunComplete: all_seen, unused.
+  [
+    20,
+    new Map([
+      [5, 2],
+      [7, LEVELS.unusedSignals],
+    ]),
+  ],
   // RunFail: all_seen, unhandled.
   [
     21,

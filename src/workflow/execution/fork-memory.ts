@@ -60,7 +60,7 @@ export class ForkMemory {
   /** The update handlers in progress that may have to be stopped, by the paths of their scopes. */
   readonly #calls = new Map<string, HandlerCall>();
   readonly #executor: RunExecutor;
-  readonly #copiedThrough: number;
+  readonly copiedThrough: number;
   readonly #keyOwnerOf: (key: string) => Uint8Array | undefined;
   /** Checks that kept results go to the right calls; null if the fork's RunStart lists no checks. */
   readonly check: ForkCheck | null;
@@ -89,8 +89,15 @@ export class ForkMemory {
       : null;
     this.#keptFrom = origin.copiedThrough + 1;
     this.#owners = origin.dice;
-    this.#copiedThrough = origin.copiedThrough;
+    this.copiedThrough = origin.copiedThrough;
     this.#interrupted = new Set(inherited.interrupted);
+  }
+
+  /** The source has done work that the function has not reached, perhaps for any message up to this seq; -1 if there is none. */
+  get unreachedThrough(): number {
+    if (!this.inherited.interrupted.every((key) => this.#executor.operations.isCreated(key)))
+      return Infinity;
+    return [...this.#buffered.values()].flat().reduce((last, { seq }) => Math.max(last, seq), -1);
   }
 
   /** True while an outcome waits for the operation with this key. */
@@ -163,7 +170,7 @@ export class ForkMemory {
   async callHandler(scope: Scope, handle: () => unknown): Promise<unknown> {
     const kept = this.keptAnswer(scope.path.slice(0, -1));
     if (kept?.type === "failure") return undefined;
-    if (kept === undefined && this.#executor.consumedThrough > this.#copiedThrough) return handle();
+    if (kept === undefined && this.#executor.consumedThrough > this.copiedThrough) return handle();
     const call = { scope, outside: [] };
     this.#calls.set(scope.path, call);
     if (kept !== undefined) this.#stop(call);

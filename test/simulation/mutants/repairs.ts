@@ -5,6 +5,7 @@ const PARKING = "src/workflow/leader/step-parking.ts";
 const VERDICTS = "src/workflow/calls/message-verdicts.ts";
 const parked = (name: string) => ({ file: "test/scenarios/parked-steps", name });
 const decided = (name: string) => ({ file: "test/scenarios/unhandled-verdicts", name });
+const unused = (name: string) => ({ file: "test/scenarios/unused-signals", name });
 const PASSED_BY = parked("park: not a step with $name");
 
 export const REPAIR_MUTANTS: readonly Mutant[] = [
@@ -77,16 +78,32 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     },
   }),
   mutant("verdict: withheld work counts as handled", "a deposit just before a cancel is lost", {
-    file: "src/workflow/execution/unhandled.ts",
-    original: "this.#unstarted.set(turn, this.#newest.seqs);",
-    replacement: "this.#unstarted.delete(turn);",
+    file: "src/workflow/execution/taken-messages.ts",
+    original: "if (!call.hasStarted && isStopped && this.#isEnding) return;",
+    replacement: "void isStopped;",
     test: decided("a signal to an idle run just before %s is delivered again (clean-up: %s)"),
   }),
   mutant("verdict: the clean-up does not count", "a saved deposit is delivered again", {
-    file: "src/workflow/execution/unhandled.ts",
-    original: "turn > this.#startedTurn || ",
-    replacement: "turn > -1 || ",
+    file: "src/workflow/execution/taken-messages.ts",
+    original: '"cancelled" ? work : readAt;',
+    replacement: '"cancelled" ? work : Math.min(work, readAt);',
     test: decided("a signal that the clean-up may have saved keeps its id"),
+  }),
+  mutant(
+    "verdict: an assignment counts as work",
+    "a cancel loses a payment, and drops its repeat",
+    {
+      file: "src/workflow/execution/taken-messages.ts",
+      original: "if (!WORK_KINDS[operation.work.type].hasEffect) return;",
+      replacement: "if (WORK_KINDS[operation.work.type].isWaiting) return;",
+      test: unused("a signal is delivered again if its run is cancelled after an assignment"),
+    },
+  ),
+  mutant("verdict: a late signal counts as used", "a page is never indexed, and nothing says so", {
+    file: "src/workflow/leader/run-ends.ts",
+    original: "[...unhandledIn(executor), ...(late ?? [])]",
+    replacement: "unhandledIn(executor)",
+    test: unused("a signal with start needs attention if the function %s"),
   }),
   mutant("verdict: left to a later replay", "new code ships an order again", {
     file: VERDICTS,

@@ -224,7 +224,7 @@ async function answer(
     // A committed failure is for the update's caller, and must not fail the run.
   }
   const { root, messages } = executor.operations;
-  if (root.cancelledBy !== null) messages?.answered.add(seq);
+  if (root.cancelledBy !== null && messages) (messages.answered ??= new Set()).add(seq);
   if (thrown && thrown.answered === undefined) executor.call.throws?.all.delete(thrown);
 }
 

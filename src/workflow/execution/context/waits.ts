@@ -12,7 +12,7 @@ import { NEVER, Operation, type OperationWork } from "../operation.ts";
 import { suppressUnhandled, trackUnder, whenObservedAgain } from "../promise-listeners.ts";
 import { countedAs, type Scope } from "../scope.ts";
 import type { EventPosition, ReceivedSignal } from "../signals.ts";
-import { callHandler, noteTaken } from "../unhandled.ts";
+import { callHandler, messagesOf } from "../unhandled.ts";
 import type { ContextHost } from "./context-host.ts";
 import {
   assertFunction,
@@ -145,13 +145,14 @@ export function deliverMessage(
 function settleWait(
   executor: ContextHost,
   wait: Operation,
-  { name, payload, seq }: Pick<ReceivedSignal, "name" | "payload" | "seq">,
+  signal: Pick<ReceivedSignal, "name" | "payload" | "seq" | "behind">,
 ): void {
+  const { name, payload } = signal;
   try {
     const value = decodePayload(payload, `signal ${name}`);
     executor.operations.release(wait);
     executor.operations.follow(wait.follows);
-    noteTaken(executor, seq);
+    messagesOf(executor).taken(signal);
     wait.resolve(value);
   } catch (error) {
     // Block the run instead of failing it, because another version of the code may be able to decode the payload.

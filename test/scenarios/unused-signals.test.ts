@@ -1,0 +1,201 @@
+/** Goal: a run that ends without acting on a signal says so, and a healthy one raises no alarm. Method: one node, on virtual time. */
+import { defineWorkflow } from "raftwork";
+import { TestRuntime } from "raftwork/testing";
+import { expect, onTestFinished, test } from "vitest";
+import { recordingLogger } from "../support/recording-logger.ts";
+import { range } from "../support/suite.ts";
+
+async function open(body) {
+  const lines = [];
+  const workflows = [defineWorkflow({ name: "site", version: 1 }, body)];
+  const runtime = await TestRuntime.open({
+    workflows,
+    logger: recordingLogger(lines),
+    stepGrace: 1,
+  });
+  onTestFinished(() => runtime.close());
+  const send = (id, options = {}) => {
+    const signal = { name: "page", payload: id, signalId: `${id}` };
+    return runtime.startWorkflow("site", null, { workflowId: "docs", signal, ...options });
+  };
+  const start = () => runtime.startWorkflow("site", null, { workflowId: "docs" });
+  const ended = async (run) => {
+    await runtime.sleep("1h");
+    return run.describe();
+  };
+  const warnings = () => lines.filter(({ level }) => level === "warn").map((line) => line.message);
+  return { runtime, send, start, ended, warnings };
+}
+
+async function drainsList(ctx) {
+  const pages = [];
+  ctx.onSignal("page", (_, page) => void pages.push(page));
+  while (pages.length > 0) await ctx.step("index", () => pages.shift());
+}
+
+async function afterStep(ctx) {
+  await ctx.step("load", () => {});
+  return drainsList(ctx);
+}
+
+async function takesOne(ctx) {
+  await ctx.waitForSignal("page");
+  await ctx.sleep("1m");
+}
+
+test.each([
+  ["finds its list empty", drainsList],
+  ["finds its list empty after a step", afterStep],
+  ["never asks for it", async (ctx) => ctx.sleep("1m")],
+])("a signal with start needs attention if the function %s", async (_, body) => {
+  const { runtime, send, ended } = await open(body);
+  const run = await send("a", { ifClosed: "fail" });
+  expect(await ended(run)).toMatchObject({
+    status: "completed",
+    needsLook: "messages",
+    unhandledMessages: [{ name: "page", index: 1, needsNewId: true }],
+  });
+  await runtime.restart();
+  expect((await send("a")).started).toBe(false);
+  expect(await runtime.countNeedsLook()).toMatchObject({ all: 1, messages: 1 });
+  await run.dismiss();
+  expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+});
+
+test.each([
+  ["runs a step", async (ctx) => ctx.onSignal("page", (own) => own.step("index", () => {}))],
+  [
+    "adds to the result",
+    async (ctx) => {
+      const pages = [];
+      ctx.onSignal("page", (_, page) => void pages.push(page));
+      return pages;
+    },
+  ],
+  [
+    "ends a condition",
+    async (ctx) => {
+      let isDone = false;
+      await ctx.step("load", () => {});
+      ctx.onSignal("page", () => void (isDone = true));
+      await ctx.condition(() => isDone);
+    },
+  ],
+])("a signal with start needs no attention if its handler %s", async (_, body) => {
+  const { send, ended, warnings } = await open(body);
+  expect(await ended(await send("a"))).toMatchObject({ status: "completed", needsLook: null });
+  expect(warnings()).toEqual([]);
+});
+
+test("a completed run lists all signals with start that it has left, and no plain one", async () => {
+  const { send, ended } = await open(takesOne);
+  const run = await send(0);
+  await Promise.all(range(120).map(() => run.signal("page")));
+  await Promise.all(range(130).map((id) => send(id)));
+  expect((await ended(run)).unhandledMessages).toHaveLength(130);
+});
+
+test("a second event for work that must happen once needs no attention", async () => {
+  const { send, ended } = await open(takesOne);
+  await send("payment-succeeded", { ifClosed: "fail" });
+  const run = await send("charge-succeeded", { ifClosed: "fail" });
+  expect(await ended(run)).toMatchObject({ status: "completed", needsLook: null });
+});
+
+test("a signal with start needs attention if the last of several runs leaves it", async () => {
+  const { runtime, send, ended } = await open(async (ctx, isLast) => {
+    await ctx.sleep("1m");
+    if (!isLast) await ctx.continueAsNew(true);
+  });
+  await send("a");
+  expect(await ended(runtime.getRun("docs"))).toMatchObject({
+    runNumber: 2,
+    needsLook: "messages",
+  });
+});
+
+test("a signal is delivered again if its run is cancelled after an assignment", async () => {
+  const { runtime, send, start, ended } = await open(async (ctx) => {
+    const status = await ctx.replicatedVar("status", "open");
+    await ctx.waitForSignal("page");
+    await status.set("received");
+    await ctx.step("index", () => {});
+  });
+  const run = await start();
+  await runtime.sleep("1s");
+  await send("a");
+  await run.cancel();
+  await ended(run);
+  expect(runtime.executions("index")).toBe(0);
+  await ended(await send("a"));
+  expect(runtime.executions("index")).toBe(1);
+});
+
+test("cancelled counters need no attention, and their workflow gets one warning", async () => {
+  const { send, ended, warnings } = await open(async (ctx) => {
+    const count = await ctx.replicatedVar("count", 0);
+    ctx.onSignal("page", () => count.set(count.value + 1));
+    await ctx
+      .waitForSignal("close")
+      .finally(() =>
+        ctx.scope("end", (end) => end.step("save", () => count.value), { shield: true }),
+      );
+  });
+  for (const id of [1, 2]) {
+    const run = await send(id);
+    await ended(run);
+    await Promise.all([send(-id), run.cancel()]);
+    expect(await ended(run)).toMatchObject({ status: "cancelled", needsLook: null });
+  }
+  expect(warnings()).toEqual([expect.stringContaining("only kept in memory")]);
+});
+
+test("a signal that an update has handed out keeps its id when the run fails", async () => {
+  const { send, start, ended } = await open(async (ctx) => {
+    const pages = [];
+    ctx.onSignal("page", (_, page) => void pages.push(page));
+    ctx.onUpdate("take", { handle: () => pages.shift() });
+    ctx.onSignal("break", () => Promise.reject(new Error("a bug")));
+    await ctx.waitForSignal("close");
+  });
+  const run = await start();
+  await send("a");
+  expect(await run.update("take")).toBe("a");
+  await send("b");
+  await run.signal("break");
+  const { unhandledMessages } = await ended(run);
+  expect(unhandledMessages.map(({ needsNewId }) => needsNewId)).toEqual([true, false]);
+});
+
+test.each(["cancel", "terminate"])(
+  "a signal behind a mutex is delivered again or listed after %s",
+  async (end) => {
+    const { runtime, send, start, ended } = await open(async (ctx) => {
+      let last = Promise.resolve();
+      const index = (own) => own.step("index", () => new Promise(() => {}));
+      ctx.onSignal("page", (own) => (last = last.catch(() => {}).then(() => index(own))));
+      await ctx.waitForSignal("close");
+    });
+    const run = await start();
+    for (const id of "ab") await send(id);
+    await runtime.sleep("1s");
+    await run[end]();
+    const { unhandledMessages } = await ended(run);
+    expect((await send("a")).started).toBe(false);
+    expect(unhandledMessages.length + Number((await send("b")).started)).toBe(1);
+  },
+);
+
+test("a signal whose step has run keeps its id when a fork is terminated before its replay", async () => {
+  const { runtime, send, start, ended } = await open(async (ctx) => {
+    await ctx.waitForSignal("page");
+    await ctx.step("index", () => new Promise(() => {}));
+  });
+  const run = await start();
+  await send("a");
+  await runtime.sleep("1s");
+  await run.terminate();
+  await (await run.fork()).terminate();
+  await ended(run);
+  expect((await send("a")).started).toBe(false);
+});
