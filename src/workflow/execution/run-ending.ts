@@ -348,7 +348,7 @@ export class Continuation {
   /**
    * `continueAsNewSuggested`: true once the history has reached half of a limit.
    *
-   * Messages that wait for an exclusive handler are subtracted from both the size and the limit, because the next run would inherit them.
+   * Waiting messages (`Signals.backlog`) are subtracted from both the size and the limit, because the next run would inherit them.
    * Otherwise, with a long backlog, each run would handle one message and continue again. The limit is lowered by at most half.
    */
   get isSuggested(): boolean {
@@ -357,7 +357,8 @@ export class Continuation {
     const { historyEventsMax, historyBytesMax } = call.historyLimits;
     const size = { historyLength: consumedThrough + 1, historyBytes };
     if (historyLimitStatus(size, call.historyLimits) === "fine") return false;
-    const carried = signals.backlog(historyBytes * 2 >= historyBytesMax);
+    const countsSignals = call.rules.reportsAllLosses;
+    const carried = signals.backlog(historyBytes * 2 >= historyBytesMax, { countsSignals });
     const isHalf = (used: number, limit: number, kept: number): boolean =>
       limit > 0 && (used - kept) * 2 >= Math.max(limit - kept, limit / 2);
     return (
@@ -413,7 +414,7 @@ export class Continuation {
   /** Called when a wait or a sleep starts. Delivers deferred messages after all, because the waiting code may depend on them. */
   waitStarted(): void {
     if (this.#next === null) return;
-    const { historyLength } = this.#executor.signals.backlog(false);
+    const { historyLength } = this.#executor.signals.backlog(false, { countsSignals: false });
     if (this.#aside.length + historyLength > 0) void this.#deliverDeferred();
   }
 

@@ -330,12 +330,16 @@ export class Signals {
   }
 
   /**
-   * Returns the number and size of the messages that wait for an exclusive handler. Bytes take a loop, so they are 0 unless `countsBytes`.
+   * Returns the number and size of the messages that wait for an exclusive handler and, with `countsSignals`, of all buffered signals.
+   * Bytes take a loop, so they are 0 unless `countsBytes`.
    */
-  backlog(countsBytes: boolean): HistorySize {
+  backlog(
+    countsBytes: boolean,
+    { countsSignals = true }: { countsSignals?: boolean } = {},
+  ): HistorySize {
     const size = { historyLength: 0, historyBytes: 0 };
-    for (const { handler, buffered } of this.#boxes.values()) {
-      if (handler?.isExclusive !== true) continue;
+    for (const { kind, handler, buffered } of this.#boxes.values()) {
+      if (handler?.isExclusive !== true && !(countsSignals && kind === "signal")) continue;
       size.historyLength += buffered.length;
       if (countsBytes) for (const { bytes = 0 } of buffered) size.historyBytes += bytes;
     }
@@ -355,7 +359,7 @@ export class Signals {
 
   /** Starts the next exclusive handler call, if a message waits for one and nothing defers it any longer. */
   resumeExclusive(): void {
-    if (this.backlog(false).historyLength > 0) this.#deliverInOrder();
+    if (this.backlog(false, { countsSignals: false }).historyLength > 0) this.#deliverInOrder();
   }
 
   clear(): void {
