@@ -3,11 +3,13 @@
  *
  * A start may find that the run with its workflow id is about to end, and so might never handle the start's signal or update. The state
  * machine then answers `closing` and changes nothing; the start is repeated after that run's end, and creates the next run. If the end
- * does not come in time, the last attempt is made without `awaitsEnd`, and so goes to the ending run.
+ * does not come in time, the last attempt is made without `awaitsEnd`, and so goes to the ending run. For a cancelled run that time
+ * counts from the cancel, because its clean-up may last for weeks.
  */
 import type { CallBounds, StartAnswer, StartRequest } from "../../api/service.ts";
 import { WaitTimeoutError, WorkflowNotFoundError } from "../../errors/index.ts";
 import type { CommandResult } from "../../machine/effects.ts";
+import type { RunView } from "../../machine/machine.ts";
 import { LEVELS } from "../../model/base/levels.ts";
 import { REPLAY_RULES, rulesAt } from "../../model/base/replay-rules.ts";
 import { encodeCommand, type RunStart } from "../../model/commands/command.ts";
@@ -28,6 +30,8 @@ const LAST_ATTEMPT_MS = 1000;
 const [CHECK_MS_MIN, CHECK_MS_MAX] = [20, 500];
 /** For each ending run, the earliest time to ask the leader again to load it. Shared, so that many waiting starts send one request. */
 const nextLoads = new WeakMap<object, number>();
+/** For each cancelled run, how far `isCancelledBefore` has read its history. Shared, so that many starts read each event once. */
+const cancelSearches = new WeakMap<object, { seq: number; cancelledBy: number }>();
 const NOT_ENDED =
   "the run is ending, but has not ended in time for a start; the start goes to this run, which may not handle it";
 
@@ -158,7 +162,8 @@ async function startOrJoin(
     const run = { workflowId: result.workflowId ?? start.workflowId, runNumber: result.runNumber };
     const reserveMs = request.awaitsEnd ? Math.min(LAST_ATTEMPT_MS, bounds.timeoutMs / 2) : 0;
     const isOwn = request.awaitsEnd && isWithin(bounds.caller, run, parts);
-    if (!isOwn && (await waitForEnd(context, run, request, left(reserveMs)))) continue;
+    const wait = { ...left(reserveMs), afterCancelMs: bounds.timeoutMs - reserveMs };
+    if (!isOwn && (await waitForEnd(context, run, request, wait))) continue;
     if (!request.awaitsEnd) return result;
     request = { ...start, awaitsEnd: false };
   }
@@ -184,11 +189,15 @@ function isWithin(caller: RunName | undefined, run: RunName, parts: GroupParts):
  * time is over, the run itself waits for the start's signal, or one of its steps could time out.
  */
 async function waitForEnd(
-  { parts: { applyLoop, engine, scheduler, logger }, queries, waits }: CallContext,
+  { parts, queries, waits }: CallContext,
   run: RunName,
   start: RunStart,
-  bounds: CallBounds,
+  bounds: CallBounds & { readonly afterCancelMs: number },
 ): Promise<boolean> {
+  const { applyLoop, engine, scheduler, logger, log } = parts;
+  const isOverdue = (): boolean =>
+    start.awaitsEnd === true &&
+    isCancelledBefore(run, log.machineTimeNow() - bounds.afterCancelMs, parts);
   const [from, { machineTime }] = [scheduler.now(), applyLoop.machine];
   const end = waits.ending(run, bounds).then(
     () => "ended",
@@ -201,11 +210,13 @@ async function waitForEnd(
   const check = (executor: RunExecutor): string | null => {
     if (start.awaitsEnd !== true) return null;
     if (start.signal && executor.signals.isAwaited(start.signal.name)) return "awaited";
+    // A run that had not been loaded since its cancel may be ending only now.
+    if (executor.call.ending === null && isOverdue()) return "late";
     return isStepAtRisk(executor, machineTime, scheduler.now() - from) ? "late" : null;
   };
   let found: string | null = null;
+  let delayMs = isOverdue() ? 0 : CHECK_MS_MIN;
   while (found === null) {
-    const delayMs = Math.min(CHECK_MS_MIN + (scheduler.now() - from) / 4, CHECK_MS_MAX);
     found = await new Promise<string | null>((resolve, reject) => {
       const timer = scheduler.setTimeout(() => resolve(null), Math.ceil(delayMs));
       void end.then(resolve, reject).finally(() => scheduler.clearTimeout(timer));
@@ -222,12 +233,29 @@ async function waitForEnd(
     }
     const checked = engine.query(run, check).then(async (response) => {
       await engine.afterTurn();
+      if (response.type === "unable" && isOverdue()) return "late";
       return response.type === "answered" ? response.answer : null;
     });
     found = await Promise.race([end, checked]);
+    delayMs = Math.min(CHECK_MS_MIN + (scheduler.now() - from) / 4, CHECK_MS_MAX);
   }
   if (found === "late" && start.awaitsEnd === true) logger.warn({ ...run }, NOT_ENDED);
   return found === "ended";
+}
+
+/** True if an active run was cancelled by machine time `time`. Reads its history backwards, to the Cancel or to an event that old. */
+function isCancelledBefore(name: RunName, time: number, parts: GroupParts): boolean {
+  const { machine } = parts.applyLoop;
+  const run = machine.activeRun(name.workflowId);
+  if (run?.runNumber !== name.runNumber || !run.cancelRequested) return false;
+  const search = cancelSearches.get(run) ?? { seq: run.lastSeq, cancelledBy: Infinity };
+  cancelSearches.set(run, search);
+  while (search.cancelledBy > time && search.seq > 0) {
+    const event = parts.reader.eventAt(machine.findRun(run.workflowId) as RunView, search.seq);
+    search.cancelledBy = event?.machineTime ?? search.cancelledBy;
+    search.seq = event?.command.type === "Cancel" ? 0 : search.seq - 1;
+  }
+  return search.cancelledBy <= time;
 }
 
 /**
