@@ -318,15 +318,19 @@ export class WorkflowTimedOutError extends RaftworkError {
 /** The run has already ended. The call changed nothing. */
 export class RunEndedError extends RaftworkError {
   readonly code = "ERR_RUN_ENDED";
-  readonly retryable = false;
+  /** True for a start that has waited in vain for the run's end. A repeat can start the next run. */
+  readonly retryable: boolean;
   readonly workflowId: string;
   /** Status of the run: completed, failed, cancelled, terminated, timedOut or continuedAsNew. */
   readonly status: string;
 
-  constructor({ workflowId, call, status }: { workflowId: string; call: string; status: string }) {
+  constructor(options: { workflowId: string; call: string; status: string; retryable?: boolean }) {
+    const { workflowId, call, status, retryable = false } = options;
+    const advice = retryable ? ": the call had no effect, and can be repeated" : "";
     super(
-      `Expected a running run of workflow ${JSON.stringify(workflowId)} for ${call}, found one that is ${status}`,
+      `Expected a running run of workflow ${JSON.stringify(workflowId)} for ${call}, found one that is ${status}${advice}`,
     );
+    this.retryable = retryable;
     this.workflowId = workflowId;
     this.status = status;
   }

@@ -103,6 +103,21 @@ describeModes(withQuickCluster(CALL_MODES, "concurrent"), (mode, test) => {
     expect(runtime.warnings()).toHaveLength(1);
   });
 
+  test("the wait counts from the cancel, also after later events and a restart", async () => {
+    await using runtime = await ending(30 * 86_400_000);
+    const isQuick = async (payload: number, withinMs: number) => {
+      const from = runtime.now();
+      expect(await runtime.startWorkflow(inbox, 1, item(payload))).toMatchObject(SAME);
+      expect(runtime.now() - from).toBeLessThan(withinMs + mode.lateMs);
+    };
+    await runtime.sleep("6s");
+    await isQuick(1, 3600);
+    await isQuick(2, 20);
+    await runtime.restart();
+    await runtime.sleep(mode.lateMs);
+    await isQuick(3, 20);
+  });
+
   test("a longer callTimeout outlasts a long clean-up", async () => {
     await using runtime = await ending(17_000);
     expect(await runtime.startWorkflow(inbox, 1, { ...anew, callTimeout: "1m" })).toMatchObject(
@@ -175,5 +190,41 @@ describeModes(withQuickCluster(CALL_MODES, "concurrent"), (mode, test) => {
     await runtime.sleep("1s");
     await Promise.all(busy.map((one) => one.signal("work")));
     expect(await runtime.updateWithStart(entity, { ...ada, input: 1 }, "run")).toBe(2);
+  });
+
+  /** Opens a runtime in which "ada" has returned, and still has 40 handlers to call, one after the other. */
+  async function closing(napMs: number, others: number) {
+    const entity = defineWorkflow({ name: "entity", version: 1 }, async (ctx) => {
+      ctx.onUpdate("run", { handle: () => ctx.runNumber });
+      ctx.onSignal("nap", { exclusive: true, handle: (own, ms) => own.sleep(Number(ms)) });
+      ctx.onSignal("work", (own) => own.step("work", () => new Promise<void>(() => {})));
+      await ctx.waitForSignal("close");
+    });
+    const options = { maxResidentRuns: 2, idleEviction: 100, stepGrace: 0 };
+    const runtime = await openIn(mode, [entity], options);
+    const start = () => runtime.startWorkflow(entity, undefined);
+    const busy = await Promise.all(Array.from({ length: others }, start));
+    const run = await runtime.startWorkflow(entity, undefined, ada);
+    await run.signal("nap", 5000);
+    await Promise.all(Array.from({ length: 40 }, () => run.signal("nap", napMs)));
+    await run.signal("close");
+    await runtime.sleep(5500);
+    await Promise.all(busy.map((one) => one.signal("work")));
+    const update = () => runtime.updateWithStart(entity, { ...ada, updateId: "one" }, "run");
+    return Object.assign(runtime, { update });
+  }
+
+  test("the last handlers of a run do not wait behind other runs for room in the cache", async () => {
+    await using runtime = await closing(100, 20);
+    expect(await runtime.update()).toBe(2);
+  });
+
+  test("an update whose time runs out before the last handlers end can be repeated", async () => {
+    await using runtime = await closing(400, 0);
+    const ended = { code: "ERR_RUN_ENDED", message: expect.stringContaining("can be repeated") };
+    // A client's own deadline comes before the node's answer.
+    const expected = mode.isRemote === true ? { code: "ERR_OUTCOME_UNKNOWN" } : ended;
+    expect(await errorOf(runtime.update())).toMatchObject({ ...expected, retryable: true });
+    expect(await runtime.update()).toBe(2);
   });
 });

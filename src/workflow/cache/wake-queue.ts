@@ -4,6 +4,7 @@
  * that a caller or a worker needs skips this queue.
  *
  * Runs wait in lanes, which are served round-robin. No lane is shared by two workflows, so that a burst of one does not delay the others.
+ * Closing runs have lanes of their own, because their workflow ids accept no message until their last handlers are through.
  *
  * A run with a step in flight cannot be evicted, and that step may wait for a run in this queue. Three rules prevent a deadlock:
  * - While the cache is full, the leader checks four times a second which runs the running steps wait for, and loads one for each step.
@@ -63,7 +64,7 @@ class Lane {
 /** Decides which woken run is hydrated next, and when. */
 export class WakeQueue {
   readonly #options: WakeQueueOptions;
-  /** One lane for each pair of a `WakeReason` and a workflow name. */
+  /** One lane for each pair of a `WakeReason` and a workflow name, and another for its closing runs. */
   readonly #lanes = new Map<string, Lane>();
   /** The lanes that have waiting runs, in round-robin order: a lane that is served moves to the end. */
   readonly #turns = new Set<Lane>();
@@ -80,7 +81,8 @@ export class WakeQueue {
   add(slot: RunSlot, reason: WakeReason): void {
     if (reason === "event" && slot.isWoken) return;
     slot.isWoken ||= reason === "event";
-    const key = `${reason} ${slot.run.workflowName}`;
+    const isClosing = reason !== "backlog" && slot.run.is("closing");
+    const key = `${reason} ${isClosing} ${slot.run.workflowName}`;
     const lane = this.#lanes.get(key) ?? new Lane(reason);
     this.#lanes.set(key, lane);
     this.#turns.add(lane);

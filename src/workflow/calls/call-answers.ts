@@ -65,8 +65,11 @@ export function startAnswer(
       throw new WorkflowNotFoundError({ workflowId, runNumber: null });
     case "historyLimit":
       throw fullHistory({ workflowId, runNumber }, limits, machine);
-    case "closing":
-      throw new RunEndedError({ workflowId, call: joinedWith(request), status: "about to end" });
+    case "closing": {
+      const call = joinedWith(request);
+      const retryable = request.ifClosed === "startNew" || request.ifClosed === "startNewIfFailed";
+      throw new RunEndedError({ workflowId, call, status: "about to end", retryable });
+    }
     default:
       return unreachable(outcome);
   }
