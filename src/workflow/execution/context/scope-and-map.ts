@@ -173,6 +173,19 @@ function scopeTimer(
   return { operation, cancelledBy: () => cancelledBy };
 }
 
+/** Warns if the history has no room for one event per item. The map still runs, because its items may make no calls. */
+function maybeWarnOfSize(executor: ContextHost, map: string, items: number): void {
+  const { historyEventsMax } = executor.call.historyLimits;
+  const used = executor.consumedThrough + 1 - executor.signals.backlog(false).historyLength;
+  const eventsLeft = (historyEventsMax || Infinity) - used;
+  // A run beyond the limit of its start shows that the limit has been raised since.
+  if (items <= eventsLeft || eventsLeft < 0) return;
+  executor.logger.warn(
+    { map, items, eventsLeft, historyEventsMax },
+    "a map has more items than the run's history has room for; handle several in each step, split them among child runs, or raise historyEventsMax",
+  );
+}
+
 /** Runs a map. The first error rejects it; items in progress continue, and no others start. */
 export function runMap<Item, T>(calls: ScopeOperations, call: MapCall<Item, T>): Promise<T[]> {
   const { executor, scope: parent } = calls;
@@ -182,6 +195,7 @@ export function runMap<Item, T>(calls: ScopeOperations, call: MapCall<Item, T>):
   const reserved = parent.reserve(countedAs("scope", name), items.length);
   if (parent.cancelledBy !== null) return Promise.reject(parent.cancelledBy);
   if (items.length === 0) return Promise.resolve([]);
+  maybeWarnOfSize(executor, name, items.length);
   const { follows } = executor.operations;
   const seenThrough = parent.item?.seenThrough ?? executor.consumedThrough;
   return new Promise((resolve, reject) => {
