@@ -11,7 +11,7 @@ import {
   SCHEDULE_START_ERROR,
   SCHEDULE_WORKFLOW,
 } from "../model/base/names.ts";
-import { DEAD_LETTERS_KEY, START_KEY } from "../model/commands/command.ts";
+import { DEAD_LETTERS_KEY, LONG_HISTORY_KEY, START_KEY } from "../model/commands/command.ts";
 import {
   decodeQueueStarts,
   parseQueueKey,
@@ -436,6 +436,8 @@ export class TroubledRuns {
   readonly owing: Map<string, Debt> = new Map();
   /** Active runs that have refused a message, because their histories are full. */
   readonly full: Set<ActiveRun> = new Set();
+  /** Active runs whose histories are near a limit. */
+  readonly long: Set<ActiveRun> = new Set();
   /** A schedule is itself a run. These are the schedules that fail to start their workflow, each with the name of the error. */
   readonly failingSchedules: Map<ActiveRun, string> = new Map();
   /** Active runs of graphs that have dead letters: failed nodes that are set aside for an operator to retry or discard. */
@@ -469,6 +471,8 @@ export class TroubledRuns {
   ): void {
     if (now?.key === DEAD_LETTERS_KEY) this.dead.add(run);
     else if (before?.key === DEAD_LETTERS_KEY) this.dead.delete(run);
+    if (now?.key === LONG_HISTORY_KEY) this.long.add(run);
+    else if (before?.key === LONG_HISTORY_KEY) this.long.delete(run);
     if (now?.progress?.isParked !== before?.progress?.isParked) {
       const count = (this.parked.get(run) ?? 0) + (now?.progress?.isParked ? 1 : -1);
       invariant(count >= 0, "a step was unparked that was not counted as parked");
@@ -505,6 +509,7 @@ export class TroubledRuns {
     this.#exhausted.delete(run);
     if (this.parked.size > 0) this.parked.delete(run);
     if (this.full.size > 0) this.full.delete(run);
+    if (this.long.size > 0) this.long.delete(run);
     if (this.dead.size > 0) this.dead.delete(run);
     if (this.#blockedSchedules.size > 0) this.#blockedSchedules.delete(run);
     if (this.failingSchedules.size > 0) this.failingSchedules.delete(run);

@@ -97,6 +97,8 @@ export const LEVELS = {
   corrections: 7,
   /** A child may be adopted while its fork is partly deleted. Older members stop at the missing events. */
   partlyDeletedForks: 7,
+  /** The row of a run that is near its history limit. Older members would show it as a pending operation. */
+  longHistories: 7,
   /** `Retire.retention` and `MemberPublish.retention`. Until then, the leader's own option applies. */
   storedRetention: 7,
   /** `StepAttemptStarted.survived`, which resets the interruptions of a step. */

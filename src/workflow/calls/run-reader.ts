@@ -35,6 +35,7 @@ import {
   DEAD_LETTERS_KEY,
   type ForkInheritance,
   INHERITED_CHILD_PREFIX,
+  LONG_HISTORY_KEY,
   OPEN_SAGA_PREFIX,
   QUEUE_SLOT_KEY,
   type QueueEntry,
@@ -637,8 +638,8 @@ export class RunReader {
     // Children are noted so that their rows are not read: a run may have thousands, and the rows add nothing to a description.
     const children = new Set<string>();
     for (const { key, child } of machine.pendingOperations(run)) {
-      // These rows are bookkeeping, not something that the run waits for: its admission by a queue, its dead letters, and its open sagas.
-      if (key === QUEUE_SLOT_KEY || key === DEAD_LETTERS_KEY) continue;
+      // These rows are bookkeeping, not something that the run waits for: its admission by a queue, the leader's notes, and its open sagas.
+      if (key === QUEUE_SLOT_KEY || key === DEAD_LETTERS_KEY || key === LONG_HISTORY_KEY) continue;
       if (key.startsWith(OPEN_SAGA_PREFIX)) continue;
       if (child !== undefined) children.add(key);
       if (child !== undefined || machine.operation(run, key)?.isSettled !== true) known.add(key);

@@ -1,16 +1,22 @@
 /** Proposes the commands that runs issue themselves, within the limits of their histories. */
 import { HistoryLimitError } from "../../errors/index.ts";
+import { LEVELS } from "../../model/base/levels.ts";
 import { type HistoryLimits, historyLimitStatus } from "../../model/base/limits.ts";
-import { type Command, encodeCommand } from "../../model/commands/command.ts";
+import { type Command, encodeCommand, LONG_HISTORY_KEY } from "../../model/commands/command.ts";
 import { failureOf } from "../../model/failure.ts";
 import type { RowSource } from "../../model/state/state-rows.ts";
 import type { Logger } from "../../util/logger.ts";
+import type { RunExecutor } from "../execution/executor.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import { largestPart } from "./history-parts.ts";
 import { LARGE_BYTES } from "./large-proposals.ts";
 import { NO_OWNER, type ProposalOwner, type Proposals } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { refOf } from "./task.ts";
+
+/** Share of a history limit above which a run needs attention. One that continues as new when suggested does so at half. */
+const NEAR_LIMIT_RATIO = 0.8;
+const NEAR_LIMIT = "the run's history is near its limit; the run needs attention";
 
 interface OwnProposalsOptions {
   readonly proposals: Proposals;
@@ -27,6 +33,7 @@ interface OwnProposalsOptions {
 export class OwnProposals {
   readonly #proposals: Proposals;
   readonly #state: RowSource;
+  readonly #logger: Logger;
   readonly #historyCapacity: HistoryCapacity;
   /** Called before a run is failed for its full history, so that the dispatcher abandons its tasks. */
   readonly #failing: (slot: RunSlot) => void;
@@ -40,6 +47,7 @@ export class OwnProposals {
     this.#leader = leader;
     this.#proposals = options.proposals;
     this.#state = options.state;
+    this.#logger = options.logger;
     this.#historyCapacity = new HistoryCapacity(options);
     this.#failing = failing;
   }
@@ -63,6 +71,24 @@ export class OwnProposals {
   /** Removes an operation's rows from the state. Despite its name, TimerCancelled does that for any kind of operation. */
   cancelTimer(slot: RunSlot, key: string): void {
     this.propose(slot, { type: "TimerCancelled", ...refOf(slot), key }, NO_OWNER);
+  }
+
+  /**
+   * Records in the state whether a run is near its history limit, so that every node knows it without loading the run. The note is a
+   * heartbeat, as in dead-letters.ts.
+   */
+  noteLongHistory(slot: RunSlot, executor: RunExecutor): void {
+    const { run, term } = slot;
+    const key = LONG_HISTORY_KEY;
+    const isLong = this.#historyCapacity.isNearLimit(executor);
+    term.isNotedAsLong ??= run.pending(key) !== undefined;
+    if (isLong === term.isNotedAsLong || this.#proposals.knownLevel < LEVELS.longHistories) return;
+    term.isNotedAsLong = isLong;
+    if (!isLong) return this.cancelTimer(slot, key);
+    const { workflowId, runNumber, historyLength, historyBytes } = run;
+    this.#logger.warn({ workflowId, runNumber, historyLength, historyBytes }, NEAR_LIMIT);
+    const note = { ...refOf(slot), key, attempt: 1, details: new Uint8Array(0) };
+    this.propose(slot, { type: "StepHeartbeat", ...note }, NO_OWNER);
   }
 
   /** Fails a run whose own operations would make its history too large. Acts once per term. */
@@ -115,6 +141,17 @@ class HistoryCapacity {
     this.#logger = logger;
   }
 
+  /** True if the history, without waiting messages, is above `NEAR_LIMIT_RATIO`, and the function has not asked to continue as new. */
+  isNearLimit({ run, events, signals, continuation }: RunExecutor): boolean {
+    const eventsMax = this.#limits.historyEventsMax * NEAR_LIMIT_RATIO || Infinity;
+    const bytesMax = this.#limits.historyBytesMax * NEAR_LIMIT_RATIO || Infinity;
+    if (run.historyLength <= eventsMax && run.historyBytes <= bytesMax) return false;
+    if (continuation.next !== null) return false;
+    const backlog = signals.backlog(events.historyBytes > bytesMax);
+    const length = events.consumedThrough + 1 - backlog.historyLength;
+    return length > eventsMax || events.historyBytes - backlog.historyBytes > bytesMax;
+  }
+
   /** Returns the details for the error if a command of `bytes` would overfill the run's history, or null if it fits. */
   fullFor(slot: RunSlot, type: Command["type"], bytes: number): FullHistory | null {
     // TimerSet adds no event, but is checked too. A timer may fire while its run is evicted, when `#fitsBesideBacklog` cannot count the
@@ -133,13 +170,15 @@ class HistoryCapacity {
   }
 
   /**
-   * True if the command fits when the messages that wait for an exclusive handler are not counted. Otherwise a flood of messages would fill
+   * True if the command fits when the waiting messages (`Signals.backlog`) are not counted. Otherwise a flood of messages would fill
    * the history and fail the run before it handled any. Unconsumed events may be such messages, so they are not counted either. At most one
    * limit's worth is left out, so a history stays within twice its limit.
    */
   #fitsBesideBacklog({ run, executor }: RunSlot, addedBytes: number | null): boolean {
     const { historyEventsMax, historyBytesMax } = this.#limits;
-    const backlog = executor?.signals.backlog(true);
+    const backlog = executor?.signals.backlog(
+      run.historyBytes + (addedBytes ?? 0) > historyBytesMax,
+    );
     const length = (executor?.consumedThrough ?? -1) + 1 - (backlog?.historyLength ?? 0);
     const bytes = (executor?.events.historyBytes ?? 0) - (backlog?.historyBytes ?? 0);
     const size = {

@@ -12,11 +12,13 @@ export class RunTerm {
   isEndProposed = false;
   /** True while the state has timers that the function has not created. They stay until a marker is answered: its old branch may need them. */
   hasToCleanUp = false;
+  /** Whether the state says that the history is near its limit, once the proposals in flight are applied; null until it is read. */
+  isNotedAsLong: boolean | null = null;
   /** Operations that may not have a task yet (`StepGate.runWait`), in order of creation; null if there are none. */
   queue: Operation[] | null = null;
   /** The commit that all operations wait for: that of the run's end, or of the decisions of `pendingDecisions`. */
   waitsFor: "ending" | "decision" | null = null;
-  /** The actions that `once` has allowed. Unlike the fields above, they outlive the run's executor. */
+  /** The actions that `once` has allowed. Only they and `isNotedAsLong` outlive the run's executor. */
   #done: Set<string> | null = null;
 
   /** Returns true the first time in this term that it is called with an action. */
@@ -28,9 +30,10 @@ export class RunTerm {
 
   /** Returns the notes that remain when the executor is dropped. Mostly null, which keeps the slots of evicted runs small. */
   withoutExecutor(): RunTerm | null {
-    if (this.#done === null) return null;
+    if (this.#done === null && this.isNotedAsLong !== true) return null;
     const rest = new RunTerm();
     rest.#done = this.#done;
+    rest.isNotedAsLong = this.isNotedAsLong;
     return rest;
   }
 }
