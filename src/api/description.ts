@@ -30,6 +30,7 @@ export type RunStatus =
  *   `compensation` applies.
  * - `retrying`: a step has failed three or more times and is being retried.
  * - `deadLetter`: it is a graph with a dead letter.
+ * - `history`: its history is above 80% of a limit, not counting waiting messages, and it has not asked to continue as new.
  * - `schedule`: its schedule has skipped three or more times in a row because the run has not ended; or it is the run of a schedule that
  *   cannot start its runs.
  * - `compensation`: it has ended and owes a compensation, and `failed` does not apply.
@@ -45,6 +46,7 @@ export type LookReason =
   | "parked"
   | "retrying"
   | "deadLetter"
+  | "history"
   | "schedule";
 
 /** One row of a listing. Times are machine time, in ms since 1970. */

@@ -395,7 +395,8 @@ export class RemoteService implements api.WorkflowService {
   async countNeedsLook(bounds: api.ReadBounds): Promise<LookCounts> {
     const counts: LookCounts = await this.#read({ parts: ["needs-look"] }, bounds);
     // An older node does not send these reasons.
-    return Object.assign({ compensation: 0, messages: 0, deadLetter: 0, parked: 0 }, counts);
+    const newer = { compensation: 0, messages: 0, deadLetter: 0, parked: 0, history: 0 };
+    return Object.assign(newer, counts);
   }
 
   setQueue({ name, isPaused, limits }: api.QueueChange, bounds: api.CallBounds): Promise<void> {

@@ -81,6 +81,7 @@ const REASONS = {
   parked: "parked",
   retrying: "retrying",
   deadLetter: "dead letter",
+  history: "near the history limit",
   paused: "paused, out of attempts",
   blocked: "blocked",
   definition: "workflow not registered",

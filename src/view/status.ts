@@ -128,6 +128,10 @@ function summaryOf(run: StatusInput, now: number): StatusSummary {
   const length = lengthText((closedAt ?? now) - startedAt);
   switch (run.status) {
     case "running":
+      if (run.needsLook === "history") {
+        const { text } = withStepWaits(run, now);
+        return { mark: "look", text: `${text}; near its history limit`, cause };
+      }
       if (run.needsLook === "schedule") {
         if (run.workflowName === SCHEDULE_WORKFLOW)
           return { mark: "look", text: "Cannot start its runs", cause };

@@ -149,6 +149,7 @@ const rowEntries = {
       "parked",
       "retrying",
       "deadLetter",
+      "history",
       "schedule",
     ]),
   ),

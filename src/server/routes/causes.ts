@@ -85,6 +85,7 @@ const REASONS = [
   "parked",
   "retrying",
   "deadLetter",
+  "history",
   "schedule",
 ] as const;
 const causeAnswer = v.object({

@@ -76,16 +76,18 @@ export class NeedsAttention {
     if (machine.troubled.retrying.has(active)) return "retrying";
     if (machine.troubled.full.has(active)) return "messages";
     if (machine.troubled.dead.has(active)) return "deadLetter";
+    if (machine.troubled.long.has(active)) return "history";
     return this.#blocking.has(active) ? "schedule" : null;
   }
 
   /** Returns the active runs that are reported under `reason`. A run with several reasons has only the first in `#reasonOfActive`. */
-  #having(reason: "schedule" | "messages" | "deadLetter" | "parked"): ActiveRun[] {
-    const { full, dead, parked } = this.#options.machine.troubled;
+  #having(reason: "schedule" | "messages" | "deadLetter" | "parked" | "history"): ActiveRun[] {
+    const { full, dead, parked, long } = this.#options.machine.troubled;
     const runs = {
       schedule: this.#blocking.keys(),
       messages: full,
       deadLetter: dead,
+      history: long,
       parked: parked.keys(),
     }[reason];
     return [...runs].filter((run) => this.#reasonOfActive(run) === reason);
@@ -118,6 +120,8 @@ export class NeedsAttention {
       return run.status === "running"
         ? "Its history is full, so it refuses messages"
         : "It has ended without handling messages that it had accepted";
+    if (reason === "history")
+      return "Its history is near its limit: raise historyEventsMax or historyBytesMax, or use continueAsNew";
     if (reason === "schedule") {
       const active = this.#options.machine.activeRun(run.workflowId);
       return (active && this.#blocking.get(active)) ?? null;
@@ -142,6 +146,7 @@ export class NeedsAttention {
       parked: debts.parked + parked.length,
       retrying: retrying.size - parked.filter((run) => retrying.has(run)).length,
       deadLetter: this.#having("deadLetter").length,
+      history: this.#having("history").length,
       schedule,
       compensation: debts.compensation,
       messages: debts.messages + this.#having("messages").length,
@@ -213,6 +218,7 @@ export class NeedsAttention {
     yield* this.#having("parked").filter((run) => !retrying.has(run));
     yield* this.#having("messages");
     yield* this.#having("deadLetter");
+    yield* this.#having("history");
     yield* this.#having("schedule");
     for (const run of runStatus.blockedRuns()) {
       if (!exhausted.has(run) && !retrying.has(run)) yield run;

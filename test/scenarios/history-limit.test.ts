@@ -1,0 +1,96 @@
+/** Goal: a backlog does not fail a run, and a run that will not fit says so in time. Method: a small history limit, in every mode. */
+import { defineWorkflow } from "raftwork";
+import { expect } from "vitest";
+import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
+import { describeModes, MODES, openIn, withQuickCluster } from "./modes.ts";
+
+const LIMIT = { historyEventsMax: 60 };
+const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
+
+const poller = defineWorkflow({ name: "poller", version: 1 }, async (ctx, bytes: number) => {
+  for (;;) {
+    await ctx.step("poll", () => "x".repeat(bytes));
+    await ctx.sleep("10s");
+  }
+});
+
+describeModes(withQuickCluster(MODES, "signals alone"), (mode, test) => {
+  async function open(...[workflows, options]: [Parameters<typeof openIn>[1], object]) {
+    const lines: LogLine[] = [];
+    const runtime = await openIn(mode, workflows, { ...options, logger: recordingLogger(lines) });
+    const logged = (text: string) => lines.filter(({ message }) => message.includes(text));
+    return Object.assign(runtime, { logged });
+  }
+
+  for (const backlog of [42, 59]) {
+    test(`a loop works off ${backlog} buffered signals in a few runs, and needs no attention`, async () => {
+      const inbox = defineWorkflow({ name: "inbox", version: 1 }, async (ctx, done: unknown[]) => {
+        if (done.length === 0) await ctx.waitForSignal("go");
+        do {
+          const event = await ctx.waitForSignal("event");
+          if (done.push(await ctx.step("write", () => event)) === backlog) return done;
+        } while (!ctx.history.continueAsNewSuggested);
+        return ctx.continueAsNew(done);
+      });
+      await using runtime = await open([inbox], LIMIT);
+      const run = await runtime.startWorkflow(inbox, []);
+      for (const event of range(backlog)) await run.signal("event", event);
+      expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+      await run.signal("go");
+      expect(await run.waitForCompletion()).toEqual(range(backlog));
+      expect((await run.describe()).runNumber).toBeLessThan(10);
+      expect(runtime.logged("near its limit")).toEqual([]);
+    });
+  }
+
+  for (const [limit, bytes] of [
+    [LIMIT, 0],
+    [{ historyBytesMax: 300_000 }, 10_000],
+  ] as const) {
+    test(`a poller needs attention before it reaches ${JSON.stringify(limit)}`, async () => {
+      await using runtime = await open([poller], { ...limit, idleEviction: "1s" });
+      const run = await runtime.startWorkflow(poller, bytes);
+      await runtime.sleep("205s");
+      expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+      await runtime.sleep("50s");
+      await runtime.restart();
+      expect(await runtime.countNeedsLook()).toMatchObject({ all: 1, history: 1 });
+      expect((await runtime.listRuns({ needsLook: true })).runs).toMatchObject([
+        { needsLook: "history", rootCause: expect.stringContaining("continueAsNew") },
+      ]);
+      expect((await run.describe()).pendingOperations).toHaveLength(1);
+      expect(runtime.logged("near its limit")).toHaveLength(1);
+      await run.terminate();
+      expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+    });
+  }
+
+  test("signals alone make a run need attention, until it asks to continue as new", async () => {
+    const counter = defineWorkflow({ name: "counter", version: 1 }, async (ctx) => {
+      ctx.onSignal("count", () => {});
+      ctx.onSignal("nap", (own) => own.sleep("1h"));
+      await ctx.waitForSignal("renew");
+      return ctx.continueAsNew();
+    });
+    await using runtime = await open([counter], LIMIT);
+    const run = await runtime.startWorkflow(counter, undefined, { signal: { name: "nap" } });
+    await Promise.all(range(50).map(() => run.signal("count")));
+    await runtime.sleep(100 + mode.lateMs);
+    expect(await run.describe()).toMatchObject({ needsLook: "history" });
+    await run.signal("renew");
+    await runtime.sleep(100 + mode.lateMs);
+    expect(await run.describe()).toMatchObject({ runNumber: 1, needsLook: null });
+  });
+
+  test("a map that cannot fit warns before its first item, and one that fits does not", async () => {
+    const mailer = defineWorkflow({ name: "mailer", version: 1 }, async (ctx, count: number) => {
+      await ctx.map("mails", range(count), (own) => own.sleep("1h"), { concurrency: 1 });
+    });
+    await using runtime = await open([mailer], LIMIT);
+    for (const count of [59, 60]) await runtime.startWorkflow(mailer, count);
+    await runtime.sleep(100 + mode.lateMs);
+    expect(runtime.logged("a map has more items")).toMatchObject([
+      { level: "warn", fields: { map: "mails", items: 60, eventsLeft: 59 } },
+    ]);
+  });
+});
