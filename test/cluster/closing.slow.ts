@@ -1,12 +1,12 @@
 // Goal: steps keep running while nodes close, and none is harmed. Method: four nodes under load on virtual time, on each log.
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { defineQueue } from "../../src/index.ts";
+import { defineGraph, defineQueue } from "../../src/index.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { PostgresNodes, stopServer } from "../support/postgres-nodes.ts";
 import { recordingLogger } from "../support/recording-logger.ts";
-import { range, some, testSeed } from "../support/suite.ts";
+import { cases, range, some, testSeed } from "../support/suite.ts";
 
 afterAll(stopServer);
 
@@ -24,7 +24,7 @@ const KINDS = {
 const DRAIN_MS = 4000;
 
 /** Opens nodes without workflows, which are the oldest, and the workers a, b and c. The leader is a. Only `owner` has `extra`. */
-async function open(log: string, { seed = 1, webs = ["web"], owner = "a" } = {}) {
+async function open(log: string, { seed = 1, webs = ["web"], owner = "a", execution = {} } = {}) {
   const calls: { id: string; nodeId: string; attempt: number; at: number }[] = [];
   const lines = [];
   const body = async (ctx, { ms = 10, kind = "once", starts = false }) => {
@@ -37,7 +37,13 @@ async function open(log: string, { seed = 1, webs = ["web"], owner = "a" } = {})
     return ctx.step("call", call, KINDS[kind]);
   };
   const [job, extra] = ["job", "extra"].map((name) => defineWorkflow({ name, version: 1 }, body));
-  const workflows = { a: [job], b: [job], c: [job], [owner]: [job, extra] };
+  const pay = { flow: async (ctx) => void (await body(ctx, { ms: 300 })) };
+  const plan = (ctx) => ({ nextNodes: [ctx.next("pay")] });
+  const all = [
+    job,
+    defineGraph({ name: "graph", version: 1, start: "plan", nodes: { plan, pay } }),
+  ];
+  const workflows = { a: all, b: all, c: all, [owner]: [...all, extra] };
   const postgres = (shared, pump) => new PostgresNodes({ ...shared, hasDefaults: true }, pump);
   const cluster = new SimulatedCluster(
     [...webs, "a", "b", "c"],
@@ -47,7 +53,7 @@ async function open(log: string, { seed = 1, webs = ["web"], owner = "a" } = {})
       nodeOptions: (nodeId, options) => ({
         ...options,
         workflows: workflows[nodeId] ?? [],
-        execution: { ...options.execution, interceptStep: undefined },
+        execution: { ...options.execution, ...execution, interceptStep: undefined },
       }),
     },
   );
@@ -102,6 +108,29 @@ async function open(log: string, { seed = 1, webs = ["web"], owner = "a" } = {})
 }
 
 describe.each(["the embedded log", "PostgreSQL"])("on %s", (log) => {
+  test("a backlog that is not in memory continues while the leader closes", async () => {
+    const shop = await open(log, { execution: { maxResidentRuns: 10 } });
+    await shop.consume();
+    for (const _ of range(cases(500))) void shop.run({ kind: "keyed", ms: 100 });
+    await shop.advance(1000);
+    await shop.wait(shop.close("a"));
+    await shop.expectNoHarm();
+    expect(shop.pauseMs()).toBeLessThan(2000);
+  });
+
+  test("a graph and a fork complete while the leader closes", async () => {
+    const shop = await open(log);
+    await shop.consume();
+    await shop.wait(shop.run());
+    const [closed, closesAt] = [shop.close("a"), shop.now() + DRAIN_MS];
+    const fork = await shop.wait(shop.web.getRun("0").fork({ from: 0, workflowId: "fork" }));
+    await shop.wait(fork.waitForCompletion());
+    await shop.wait(shop.web.runWorkflow("graph", { initialState: {} }, { workflowId: "graph" }));
+    expect(shop.now()).toBeLessThan(closesAt);
+    expect(shop.calls.map(({ id }) => id)).toEqual(["feed", "0", "fork", "graph"]);
+    await shop.wait(closed);
+  });
+
   test.each(some(["once", "plain", "keyed", "auto", "others", "onB"], 1))(
     "steps keep starting while the leader closes (%s)",
     async (kind) => {

@@ -148,8 +148,8 @@ async function listedIn(runtime, workflowId) {
 }
 
 /** The documented limit: the engine cannot tell these payments from state that the run only keeps. */
-function isOnlyInMemory({ receiver, ending }, { call, point }) {
-  if (ending.startsWith("failed")) return false;
+function isOnlyInMemory({ receiver, ending }, { call, point }, trouble) {
+  if (ending.startsWith("failed") && !trouble.includes("terminated")) return false;
   return receiver === "a list" || (point === "receipt" && ["sleep", "timeout"].includes(call));
 }
 
@@ -179,7 +179,7 @@ describe.each([
         isHealthy
           ? one.fate === "booked" && one.needsLook === null
           : /booked|listed|rejected/.test(one.fate) ||
-            (one.fate === "warned" && isOnlyInMemory(cell, one));
+            (one.fate === "warned" && isOnlyInMemory(cell, one, trouble));
       expect(fates.filter((one) => !isRight(one))).toEqual([]);
     });
   }
