@@ -1,6 +1,8 @@
 // Goal: a queue limits its steps across the whole cluster, whichever nodes run them. Method: whole nodes on virtual time; each call of a
 // step is recorded.
 import { expect, test } from "vitest";
+import type { StepContext } from "../../src/api/context.ts";
+import { defineWorkflow } from "../../src/api/definition.ts";
 import { defineQueue, type Queue } from "../../src/api/queue.ts";
 import { checkStepOptions } from "../../src/workflow/execution/step-options.ts";
 import { openSteps } from "./open.ts";
@@ -59,3 +61,35 @@ test("a value that is not a queue is refused where it is passed", () => {
   expect(() => checkStepOptions({ queue }, "given")).toThrow("given.queue[1].concurrency");
   expect(() => checkStepOptions({ priority: Number.NaN }, "given")).toThrow("given.priority");
 });
+
+test("the next leader counts each start towards the rate once, also that of a surviving attempt", async () => {
+  const steps = await openSteps();
+  const { cluster } = steps;
+  const queue = defineQueue({ name: "slow", rate: { limit: 2, per: "10s" } });
+  await steps.start({ count: 4, ms: 8000, options: { runOn: "others", queue } });
+  await cluster.advance(4000);
+  cluster.kill(steps.leader);
+  await cluster.advance(5900);
+  expect(steps.calls).toHaveLength(2);
+  await cluster.advance(3000);
+  expect(steps.calls).toHaveLength(4);
+});
+
+test.each([{}, { cancellation: "wait" }] as const)(
+  "a step that has waited, and whose leader dies as it starts, continues with attempt 2: %o",
+  async (options) => {
+    const queue = defineQueue({ name: "slow", rate: { limit: 1, per: "1s" } });
+    const attempts: number[] = [];
+    const pay = defineWorkflow({ name: "pay", version: 1 }, async (ctx) => {
+      const charge = ({ attempt, nodeId }: StepContext): void => {
+        if (attempts.push(attempt) === 1) cluster.kill(nodeId);
+      };
+      await ctx.step("check", () => {}, { queue });
+      await ctx.step("charge", charge, { ...options, queue });
+    });
+    const { cluster, leader }: StepsWorld = await openSteps({ workflows: [pay] });
+    await cluster.wait(cluster.node(leader).startWorkflow(pay, undefined));
+    await cluster.advance(5000);
+    expect(attempts).toEqual([1, 2]);
+  },
+);

@@ -65,7 +65,7 @@ export interface Admit {
 
 const STEP_STARTS = "raftwork:stepStarts:";
 
-/** Returns the name of the queue that stores the starts of all steps whose `perKey.rate` has this window. */
+/** Returns the name of the queue that stores the starts of all steps whose `rate` or `perKey.rate` has this window. */
 export function stepStartsQueue(windowMs: number): string {
   return `${STEP_STARTS}${windowMs}`;
 }

@@ -46,10 +46,10 @@ export class StepQueues {
     return Math.max(...times.map((time) => time ?? 0));
   }
 
-  /** Counts a starting step towards the concurrency and the rate of each of its queues. */
-  enter(queues: readonly StepQueue[], now: number): void {
+  /** Counts a starting step towards the concurrency and the rate of each of its queues. The start of an inherited one is counted already. */
+  enter(queues: readonly StepQueue[], now: number, isInherited = false): void {
     for (const { name, rate } of queues) {
-      const start = { at: now, count: 1, windowMs: rate?.perMs ?? 0 };
+      const start = { at: now, count: isInherited ? 0 : 1, windowMs: rate?.perMs ?? 0 };
       this.addStarts(name, start).underWay += 1;
     }
   }
