@@ -17,12 +17,13 @@ import {
 export interface LintRule {
   readonly meta: {
     readonly type: "problem";
-    readonly docs: { readonly description: string; readonly recommended: true };
+    readonly docs: { readonly description: string; readonly recommended: boolean };
   };
   create(context: unknown): Record<string, (node: unknown) => void>;
 }
 
 const CALL = "CallExpression";
+const LOOP = /^(For(In|Of)?|(Do)?While)Statement$/;
 const RETURNS_PROMISE =
   /^(step|replicatedVar|sleep|sleepUntil|condition|waitForSignal|scope|map|saga|patched|promise|(resolve|reject)Promise|setAttributes|(start|run)Child|startWorkflow|continueAsNew)$/;
 const RETURNS_ARRAY = /^(map|flatMap|filter|slice|concat|split|toSorted)$/;
@@ -139,6 +140,24 @@ function nonDeterministicCall(source: Source, call: Node): string | undefined {
   return `Every replay calls \`${path}\` again. Use ${advice}.`;
 }
 
+function sharedStepName(source: Source, call: Node): string | undefined {
+  const name = call.arguments?.[0];
+  const isConstant = name?.type === "Literal" || name?.expressions?.length === 0;
+  if (!isConstant || contextMethod(source, call) !== "step") return undefined;
+  let isCaught = false;
+  for (let node = call.parent; node && node.params === undefined; node = node.parent) {
+    const statements = node.type === "BlockStatement" ? (node.body as readonly Node[]) : [node];
+    isCaught ||= statements.some((one) => child(one, "handler") !== undefined);
+    if (isCaught && LOOP.test(node.type))
+      return "If an item throws before this step, a fork may give it the next item's result. Use `ctx.map`, or put the item into the step's name.";
+  }
+  return undefined;
+}
+
+function optional({ meta: { type, docs }, ...rest }: LintRule): LintRule {
+  return { ...rest, meta: { type, docs: { ...docs, recommended: false } } };
+}
+
 /** Name of the plugin, which is the prefix of its rules, and the version by which ESLint's cache knows it. */
 export const meta: { readonly name: string; readonly version: string } = {
   name: "raftwork",
@@ -170,15 +189,22 @@ export const rules: Readonly<Record<string, LintRule>> = {
     CALL,
     "NewExpression",
   ),
+  "no-shared-step-name": optional(
+    rule("Disallow a constant step name in a loop that catches errors", sharedStepName, CALL),
+  ),
 };
 
-/** `recommended` is an entry of ESLint's flat config that makes all rules errors. */
+/** `recommended` is an entry of ESLint's flat config that makes the recommended rules errors. */
 export const configs: {
   readonly recommended: { plugins: { raftwork: object }; rules: Record<string, "error"> };
 } = {
   recommended: {
     // The build puts the module itself here: ESLint refuses two different objects for one plugin.
     plugins: { raftwork: { meta, rules } },
-    rules: Object.fromEntries(Object.keys(rules).map((name) => [`raftwork/${name}`, "error"])),
+    rules: Object.fromEntries(
+      Object.keys(rules)
+        .filter((name) => rules[name]?.meta.docs.recommended)
+        .map((name) => [`raftwork/${name}`, "error"]),
+    ),
   },
 };

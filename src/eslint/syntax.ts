@@ -14,11 +14,15 @@ export interface Node {
   readonly arguments?: readonly Node[];
   readonly elements?: readonly (Node | null)[];
   readonly properties?: readonly Node[];
+  readonly expressions?: readonly Node[];
+  /** The statements of a block, and one node otherwise. */
+  readonly body?: unknown;
   readonly types?: readonly Node[];
 }
 
 type Child =
   | ("id" | "init" | "key" | "value" | "left" | "right" | "argument" | "callee" | "object")
+  | "handler"
   | ("property" | "expression" | "source" | "imported" | "typeAnnotation" | "typeName" | "test");
 
 interface Variable {

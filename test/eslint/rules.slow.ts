@@ -110,6 +110,26 @@ describe("the plugin in ESLint", () => {
     expect(result?.messages).toMatchObject([{ ruleId: "raftwork/no-non-deterministic-call" }]);
   });
 
+  test.each([
+    { count: 1, body: 'for (const a of all) try { check(a); await ctx.step("pay", f); } catch {}' },
+    { count: 1, body: "while (a) { try { f(); } catch { continue; } await ctx.step(`pay`, f); }" },
+    { count: 0, body: 'for (const a of all) try { await ctx.step("pay " + a, f); } catch {}' },
+    { count: 0, body: 'for (const a of all) try { await ctx.step("pay", f); } finally {}' },
+    { count: 0, body: 'try { for (const a of all) await ctx.step("pay", f); } catch {}' },
+    {
+      count: 0,
+      body: 'for (;;) try { await ctx.scope(a, (own) => own.step("pay", f)); } catch {}',
+    },
+  ])("reports $count shared step names, on request only: $body", async ({ count, body }) => {
+    const lint = async (config: Linter.Config) =>
+      (await lintWith([config]).lintText(`defineWorkflow({}, async (ctx) => { ${body} });`))[0]
+        ?.messages;
+    expect(await lint(raftwork.configs.recommended)).toEqual([]);
+    expect(
+      await lint({ plugins, rules: { "raftwork/no-shared-step-name": "error" } }),
+    ).toHaveLength(count);
+  });
+
   test("has the package's version, and describes each rule", () => {
     const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
     expect(raftwork.meta).toEqual({ name: "raftwork", version });
