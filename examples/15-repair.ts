@@ -63,7 +63,7 @@ const mended = orderWith((price) => Math.round(Number(price.replace(",", ".")) *
 await using after = await openWith(mended);
 const { done, failures } = await after.forEachRun(
   { workflowName: "order", status: "failed" },
-  (run) => run.fork({ queued: true, children: "resume" }),
+  (run) => run.fork({ queued: true, children: "resume", handledChild: "refuse" }),
 );
 console.log(`${done} resumed, ${failures.length} could not be resumed`);
 

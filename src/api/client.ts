@@ -159,7 +159,7 @@ export interface WorkflowClient extends ScheduleCalls {
    * ```ts
    * const { done, failures } = await runtime.forEachRun(
    *   { workflowName: "order", status: "failed" },
-   *   (run) => run.fork({ version: 2 }),
+   *   (run) => run.fork({ version: 2, handledChild: "refuse" }),
    * );
    * console.log(`${done} orders go on`);
    * for (const { workflowId, error } of failures) console.error(workflowId, error);

@@ -291,7 +291,7 @@ export class RunHandle {
     const workflow = { name, version: checked.version ?? version };
     const input = await this.#dependencies.again(workflow, checked.input, bounds);
     const { from = null, workflowId = null, version: workflowVersion = null } = checked;
-    const { keepSignals = true, queued = false, children, afterFailure } = checked;
+    const { keepSignals = true, queued = false, children, handledChild, afterFailure } = checked;
     const request = {
       from,
       workflowId,
@@ -300,6 +300,7 @@ export class RunHandle {
       keepSignals,
       queued,
       children,
+      handledChild,
       afterFailure,
     };
     return { request, bounds, workflow };

@@ -378,7 +378,7 @@ export interface WorkflowRun<
    * Signals and updates received after that point are forwarded. Use it to recover failed runs after fixing the workflow. The new run has the same workflow id unless `workflowId` is set.
    * Calls of one name must not change places, so use `ctx.map` for a batch (docs/reference/forks.md).
    * @throws {WorkflowAlreadyStartedError} if the workflow id has a run that has not ended.
-   * @throws {ForkRefusedError} if a child was open at that point, more than 10,000 events precede it, or it is unclear what was undone.
+   * @throws {ForkRefusedError} if a child was open at that point, the fork is too large or would repeat work, or it is unclear what was undone.
    * @throws {InvalidArgumentError} if the history has no such point.
    * @throws {WorkflowNotFoundError} if the run does not exist.
    * @throws {WorkflowNotRegisteredError} if no node has this version of the workflow.
@@ -482,6 +482,12 @@ export interface ForkOptions extends CallOptions {
    */
   children?: "restart" | "resume" | undefined;
   /**
+   * What to do if this run is a child whose parent may have made up for its failure, for example with a refund: the parent has received
+   * its error, has failed, was cancelled or was forked. Pass `"refuse"` when you fork many runs.
+   * @defaultValue "fork", with a warning
+   */
+  handledChild?: "fork" | "refuse" | undefined;
+  /**
    * What becomes of the steps that the run called and completed after its failure. `"keep"` suits the later items of a batch, which must
    * not run again. `"repeat"` suits error handling in `catch` and `finally`. The option of a step or a scope wins. With it, `from` is the key of
    * the failure to repair.
@@ -501,6 +507,7 @@ export function forkOptions(options: ForkOptions | undefined): ForkOptions {
       "keepSignals",
       "queued",
       "children",
+      "handledChild",
       "afterFailure",
       "callTimeout",
       "abortSignal",
@@ -518,6 +525,7 @@ export function forkOptions(options: ForkOptions | undefined): ForkOptions {
   if (workflowId !== undefined) assertWellFormed(workflowId, "fork.workflowId");
   checkFlag("fork.keepSignals", keepSignals);
   checkFlag("fork.queued", queued);
+  oneOf("fork.handledChild", checked.handledChild, ["fork", "refuse"]);
   oneOf("fork.children", checked.children, ["restart", "resume"]);
   if (
     checkAfterFailure("fork.afterFailure", checked.afterFailure) !== undefined &&

@@ -98,6 +98,8 @@ export interface ForkRequest {
   readonly queued: boolean;
   /** What becomes of failed and terminated children. Undefined if the caller has not chosen: they restart. */
   readonly children?: "restart" | "resume" | undefined;
+  /** Undefined if the caller has not chosen: the child is forked, with a warning. */
+  readonly handledChild?: "fork" | "refuse" | undefined;
   /** Undefined if the caller has not chosen. */
   readonly afterFailure?: "keep" | "repeat" | undefined;
 }

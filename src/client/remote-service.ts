@@ -168,6 +168,7 @@ export class RemoteService implements api.WorkflowService {
       keepSignals: request.keepSignals,
       queued: request.queued,
       children: request.children,
+      handledChild: request.handledChild,
       afterFailure: request.afterFailure,
     };
     return this.#change<http.StartedAnswer>({ ...runCall(target, "fork"), body }, bounds);

@@ -435,8 +435,8 @@ export class PackageIncompleteError extends RaftworkError {
 const CHILDREN_LISTED_MAX = 10;
 
 /**
- * A run cannot be forked from this point: it is still running and one of its children is open, there are too many events to copy, or
- * it is unclear which effects stand. Another point may work.
+ * A run cannot be forked from this point: it is still running and one of its children is open, the fork is too large or would repeat
+ * work, or it is unclear which effects stand. Another point may work.
  */
 export class ForkRefusedError extends RaftworkError {
   readonly code = "ERR_FORK_REFUSED";
@@ -457,6 +457,7 @@ export class ForkRefusedError extends RaftworkError {
     | { openChildren: readonly string[] }
     | { events: number; eventsMax: number }
     | { unclear: string }
+    | { expected: string; found: string }
   )) {
     const from = `a fork of ${JSON.stringify(workflowId)} from event ${index}`;
     const openChildren = "openChildren" in why ? why.openChildren : [];
@@ -468,9 +469,11 @@ export class ForkRefusedError extends RaftworkError {
     super(
       "unclear" in why
         ? `Expected to know which effects of ${JSON.stringify(workflowId)} stand, found that ${why.unclear}. Pass \`from\` to choose the fork point`
-        : "events" in why
-          ? `Expected ${from} to copy at most ${why.eventsMax} events, found ${why.events}`
-          : `Expected all children that were open at ${from} to have ended, found no recorded end for ${named}${more}`,
+        : "found" in why
+          ? `Expected a fork of ${JSON.stringify(workflowId)} ${why.expected}, found ${why.found}`
+          : "events" in why
+            ? `Expected ${from} to copy at most ${why.eventsMax} events, found ${why.events}`
+            : `Expected all children that were open at ${from} to have ended, found no recorded end for ${named}${more}`,
     );
     this.workflowId = workflowId;
     this.openChildren = openChildren;

@@ -449,6 +449,8 @@ export interface ForkRunRequest {
   readonly queued?: boolean | undefined;
   /** "resume" forks failed and terminated children too. */
   readonly children?: "restart" | "resume" | undefined;
+  /** "refuse" does not fork a child whose parent may have made up for its failure. */
+  readonly handledChild?: "fork" | "refuse" | undefined;
   /** Whether the steps after the failure keep their results or run again. With it, `from` names the failure. */
   readonly afterFailure?: "keep" | "repeat" | undefined;
 }

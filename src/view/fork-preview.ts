@@ -34,6 +34,8 @@ export interface ForkPreviewAnswer {
   readonly caught?: readonly OwedStep[] | undefined;
   /** The children that may start over and repeat steps, if the request has no `children`. */
   readonly restartedChildren?: readonly RepeatedStep[] | undefined;
+  /** The completed calls that share a name in one scope, if the function threw an error of its own. Their results may shift. */
+  readonly sharedNames?: readonly RepeatedStep[] | undefined;
   /** False if a child's history was not found, or there were more runs or names than a preview covers. */
   readonly isComplete: boolean;
   /** Number of runs, children included, whose end has started an `onFailure` workflow. */
@@ -97,6 +99,10 @@ function sectionsOf(preview: ForkPreviewAnswer): PreviewSection[] {
           `to repair it and the later ones: raftwork fork ${quoted(workflowId)} --from ${quoted(key)} --after-failure keep`,
       ),
     ),
+    ...section(
+      "Steps that share a name. If the workflow had skipped one, another may run twice:",
+      (preview.sharedNames ?? []).map(stepText),
+    ),
   ];
   const renewed = section(
     "Failed steps that would get a new idempotency key:",
@@ -136,8 +142,8 @@ export function previewTexts(preview: ForkPreviewAnswer): {
     ),
     ...note(
       missingChildren,
-      "1 child is no longer stored, and may start over and repeat all its steps.",
-      `${missingChildren} children are no longer stored, and may start over and repeat all their steps.`,
+      "1 child is no longer stored, and may start over and repeat all its steps. If it is to be resumed, its parent gets an error instead.",
+      `${missingChildren} children are no longer stored, and may start over and repeat all their steps. If they are to be resumed, their parents get errors instead.`,
     ),
     ...(failureHandlers > 0 ? [undone] : []),
     ...(refused > 0 ? [`${refused} of ${runs} would be refused: ${refusal}`] : []),

@@ -225,9 +225,10 @@ test("a bulk repair leaves a child to the fork of its deleted parent", async () 
 test("a preview says that a deleted child starts over", async () => {
   await fail("awaits");
   await served.runtime.getRun("child").delete();
-  expect(await notesOf("/runs/parent/fork/preview", { children: "resume" })).toMatch(
+  expect(await notesOf("/runs/parent/fork/preview", { children: "restart" })).toMatch(
     /^1 child is no longer stored, and may start over/,
   );
+  expect((await served.post("/runs/parent/fork/preview", { children: "resume" })).status).toBe(409);
 });
 
 test("a preview is refused if the id is taken, and names --from for a completed run", async () => {

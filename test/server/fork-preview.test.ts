@@ -136,7 +136,6 @@ test.each([
 });
 
 test.each([
-  { workflow: "booking", child: "part", runNumber: 1, children: "resume" },
   { workflow: "booking", child: "part", runNumber: 1, children: "restart" },
   { workflow: "leaves", child: "left", runNumber: 1, children: "resume" },
   { workflow: "book", child: "part", runNumber: 2, children: "restart" },

@@ -8,15 +8,14 @@ import { eachConcurrently } from "../../api/bulk.ts";
 import type { DeadLetter } from "../../api/description.ts";
 import { RaftworkError, WorkflowNotFoundError } from "../../errors/index.ts";
 import { RequestRefusedError } from "../../http/errors.ts";
-import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import { parseStatusKey, type RunName } from "../../model/state/state-keys.ts";
 import type { BulkAnswer, BulkRequest, CauseAnswer } from "../../view/causes.ts";
 import { settleDeadLetters } from "../../workflow/calls/dead-letters.ts";
+import { answeringParent, parentOf } from "../../workflow/calls/fork-relatives.ts";
 import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
 import type { ServedNode } from "../base/served-node.ts";
 import { hasCause, type ListedName, parkedWithCause, shortHash } from "../stats/causes.ts";
 import type { RouteCall } from "./route.ts";
-import { parentOf } from "./run-family.ts";
 
 /** Number of runs handled at a time. Their commits arrive together, so more would hold the main thread for longer. */
 const CONCURRENCY = 16;
@@ -88,7 +87,7 @@ export class BulkOperations {
       await node.pause();
     };
     const parent = (run: RunName): ListedName | undefined =>
-      isOpen() ? byId.get(parentOf(node, run)?.workflowId ?? "") : undefined;
+      isOpen() ? byId.get(parentOf(node.core.group.reader, run)?.workflowId ?? "") : undefined;
     const each = body.do === "delete" ? parentsFirst(parent, repair) : repair;
     eachConcurrently(runs.values(), CONCURRENCY, each).catch((error: unknown) => {
       node.core.logger.error({ err: error }, "a bulk operation failed");
@@ -157,7 +156,8 @@ export class BulkOperation {
         return await this.#settle(found, call);
       if (action === "fail" && found?.startedAt === startedAt) return await this.#fail(found, call);
       const applies = found !== null && appliesTo(action, found, reader.mismatchOf(name) !== null);
-      const parentId = applies && action === "fork" ? answeringParent(node, name, ids) : undefined;
+      const parentId =
+        applies && action === "fork" ? answeringParent(reader, name, ids) : undefined;
       if (!applies || found?.startedAt !== startedAt || parentId !== undefined) {
         this.#counts.skipped += 1;
         if (parentId !== undefined && !ids.has(parentId)) this.#counts.skippedChildren += 1;
@@ -324,34 +324,4 @@ function checkConfirmed(
   if (count <= confirmed.count && (lastFailedAt ?? 0) <= (confirmed.lastFailedAt ?? 0)) return;
   const expected = `only the confirmed runs in the cause (${confirmed.count})`;
   throw new RequestRefusedError({ status: 409, expected, found: `${count}, with new failures` });
-}
-
-/**
- * Returns the workflow id of the parent that answers for a failed child: it has received the error,
- * or has failed, was cancelled or was forked. It may have made up for the child, or its fork does
- * the child's work, so a fork of the child may do that work twice. A parent that is no longer
- * stored counts if it is among `forked`: it may have been forked just before it was deleted.
- */
-export function answeringParent(
-  node: ServedNode,
-  name: RunName,
-  forked?: WorkflowIds,
-): string | undefined {
-  const { reader } = node.core.group;
-  const link = parentOf(node, name);
-  if (link === undefined) return undefined;
-  const parent = reader.findRun(link.workflowId, link.runNumber);
-  if (!parent || Buffer.compare(parent.runId, link.runId) !== 0)
-    return forked?.has(link.workflowId) === true ? link.workflowId : undefined;
-  const { workflowId, workflowName, status, forkedTo, closedAt } = parent;
-  if (workflowName === SCHEDULE_WORKFLOW) return undefined;
-  if (status === "failed" || status === "cancelled" || forkedTo !== undefined) return workflowId;
-  // The parent hears of the child's first end, not of its forks.
-  let first = reader.findRun(name.workflowId, name.runNumber);
-  for (let number = name.runNumber - 1; number > 0; number -= 1) {
-    const source = reader.findRun(name.workflowId, number);
-    if (source?.forkedTo?.workflowId !== name.workflowId) break;
-    first = source;
-  }
-  return (first?.closedAt ?? 0) <= (closedAt ?? Infinity) ? workflowId : undefined;
 }

@@ -14,13 +14,13 @@ import type { RunName } from "../../model/state/state-keys.ts";
 import type { ForkPreviewAnswer, OwedStep, RepeatedStep } from "../../view/fork-preview.ts";
 import { operationName, rowName } from "../../view/operation-name.ts";
 import { previewFork } from "../../workflow/calls/fork-calls.ts";
+import { answeringParent, parentOf } from "../../workflow/calls/fork-relatives.ts";
 import { afterFailure, childrenChoice, runSelection } from "../base/query-schemas.ts";
 import type { ServedNode } from "../base/served-node.ts";
-import { answeringParent } from "./bulk-operations.ts";
 import { causeId, checkCauseVisible } from "./causes.ts";
 import { type Route, route } from "./route.ts";
 import { forkBody } from "./run-changes.ts";
-import { Children, parentOf } from "./run-family.ts";
+import { Children } from "./run-family.ts";
 import { targetOf } from "./run-reads.ts";
 
 /** A preview reads at most this many histories, and each of its lists has at most this many names. */
@@ -70,6 +70,7 @@ const previewAnswer: v.GenericSchema<ForkPreviewAnswer> = v.object({
   owed: v.optional(keys),
   caught: v.optional(keys),
   restartedChildren: v.optional(steps),
+  sharedNames: v.optional(steps),
   isComplete: v.boolean(),
   failureHandlers: v.number(),
   handledChildren: v.number(),
@@ -113,7 +114,8 @@ export const forkPreviewRoutes: readonly Route[] = [
       const preview = new Preview(node);
       const run = await node.find(targetOf(call));
       await preview.add(run, request);
-      const isHandled = run.status !== "completed" && answeringParent(node, run) !== undefined;
+      const isHandled =
+        run.status !== "completed" && answeringParent(node.core.group.reader, run) !== undefined;
       const counts = { ...NO_COUNTS, runs: 1, handledChildren: isHandled ? 1 : 0 };
       return { status: 200, body: { ...counts, ...preview.found() } };
     },
@@ -142,7 +144,7 @@ export const forkPreviewRoutes: readonly Route[] = [
         abortSignal.throwIfAborted();
         const status = reader.findRun(name.workflowId, name.runNumber)?.status;
         if (cause !== undefined && status !== "failed" && !reader.mismatchOf(name)) continue;
-        const parentId = answeringParent(node, name, ids);
+        const parentId = answeringParent(reader, name, ids);
         const handled = parentId === undefined || ids.has(parentId) ? 0 : 1;
         if (cause !== undefined && parentId !== undefined) {
           counts.skippedChildren += handled;
@@ -173,6 +175,7 @@ class Preview {
   readonly #kept: StepCounts = new Map();
   readonly #newKeys: StepCounts = new Map();
   readonly #restarted: StepCounts = new Map();
+  readonly #shared: StepCounts = new Map();
   readonly #owed: OwedStep[] = [];
   readonly #caught: OwedStep[] = [];
   /** A child may be listed beside its parent, and is forked once. */
@@ -192,6 +195,7 @@ class Preview {
       owed: this.#owed.slice(0, NAMES_MAX),
       ...(this.#caught.length > 0 && { caught: this.#caught.slice(0, NAMES_MAX) }),
       ...(this.#restarted.size > 0 && { restartedChildren: [...this.#restarted.values()] }),
+      ...(this.#shared.size > 0 && { sharedNames: [...this.#shared.values()] }),
       isComplete: this.#isComplete && this.#owed.length <= NAMES_MAX,
       ...this.#counts,
     };
@@ -222,6 +226,7 @@ class Preview {
     for (const key of plan.owed) this.#owed.push({ workflowId, key });
     for (const key of plan.caught.slice(0, CAUGHT_MAX)) this.#caught.push({ workflowId, key });
     for (const key of plan.restartedChildren) this.#count(this.#restarted, run, key);
+    for (const key of plan.sharedNames) this.#count(this.#shared, run, key);
     const restarted = new Set(repeated.filter(isChildKey));
     if (restarted.size + openChildren.length === 0) return;
     const family = new Children(node);
@@ -238,7 +243,7 @@ class Preview {
       // An open child is adopted as it is now (machine/adoption.ts).
       const latest = reader.findRun(child.workflowId);
       if (latest === undefined) this.#isComplete = false;
-      const newest = latest && parentOf(node, latest)?.key === key ? latest : child;
+      const newest = latest && parentOf(reader, latest)?.key === key ? latest : child;
       const { status } = newest;
       if (restarted.has(key)) await this.#addRestart(newest, family.firstRunNumber(key));
       else if (request.children === "resume") {

@@ -96,6 +96,7 @@ export const forkBody: v.GenericSchema<unknown, ForkRunRequest> = v.strictObject
   keepSignals: v.optional(v.boolean()),
   queued: v.optional(v.boolean()),
   children: childrenChoice,
+  handledChild: v.optional(v.picklist(["fork", "refuse"])),
   afterFailure,
 });
 

@@ -8,17 +8,11 @@ import { listRequest } from "../../api/list-request.ts";
 import type { ChildAnswer, RunAnswer, RunRow } from "../../http/answers.ts";
 import type { RunView } from "../../machine/machine.ts";
 import { isChildKey, parseOperationKey } from "../../model/base/operation-key.ts";
-import {
-  type ChildEnded,
-  decodeCommand,
-  type Failure,
-  type ParentRef,
-} from "../../model/commands/command.ts";
-import { decodeParent, parentKey } from "../../model/commands/run-links.ts";
+import { type ChildEnded, decodeCommand, type Failure } from "../../model/commands/command.ts";
 import { errorOf } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
-import { readValue } from "../../model/state/state-rows.ts";
+import { parentOf } from "../../workflow/calls/fork-relatives.ts";
 import type { ServedNode } from "../base/served-node.ts";
 import { runRow } from "./run-lists.ts";
 
@@ -121,7 +115,10 @@ export class Children {
     if (first === undefined) return undefined;
     // Run numbers restart when all runs of an id have been removed. An event that a fork has kept
     // has the time of the fork.
-    const parent = first.startedAt < (startedAt ?? 0) ? parentOf(this.#node, first) : undefined;
+    const parent =
+      first.startedAt < (startedAt ?? 0)
+        ? parentOf(this.#node.core.group.reader, first)
+        : undefined;
     const isKept = parent?.workflowId === run.workflowId && parent.key === child.key;
     if (first.startedAt !== startedAt && !isKept) return undefined;
     // A fork restarts a child that was ended together with the original parent.
@@ -144,7 +141,7 @@ export class Children {
       const request = listRequest(filter, { limit: SEARCHED.runs, cursor });
       const page = await node.core.group.calls.list(request, node.local().bounds());
       for (const listed of page.runs) {
-        const parent = parentOf(node, listed);
+        const parent = parentOf(node.core.group.reader, listed);
         if (parent?.workflowId === run.workflowId) ids.set(parent.key, listed.workflowId);
       }
       if (page.nextCursor === null) break;
@@ -161,7 +158,11 @@ export function ancestorsOf(
 ): Pick<RunAnswer, "parent" | "ancestors"> {
   const { machine } = node.core.group.reader.state;
   const ancestors: RunName[] = [];
-  for (let parent = parentOf(node, run); parent !== undefined; parent = parentOf(node, parent)) {
+  for (
+    let parent = parentOf(node.core.group.reader, run);
+    parent !== undefined;
+    parent = parentOf(node.core.group.reader, parent)
+  ) {
     const { workflowId, runNumber, runId } = parent;
     const stored = machine.findRun(workflowId, runNumber);
     if (stored === undefined || Buffer.compare(stored.runId, runId) !== 0) break;
@@ -197,18 +198,6 @@ const ENDS_BY_CODE: ReadonlyMap<string, RunView["status"]> = new Map([
   ["ERR_WORKFLOW_FAILED", "failed"],
   ["ERR_WORKFLOW_TIMED_OUT", "timedOut"],
 ]);
-
-/** A running child may have been given to another parent, so its row takes precedence over its first event. */
-export function parentOf(node: ServedNode, name: RunName): ParentRef | undefined {
-  const { reader } = node.core.group;
-  const { machine, overlay } = reader.state;
-  const run = machine.findRun(name.workflowId, name.runNumber);
-  if (run === undefined) return undefined;
-  const current =
-    run.status === "running" ? readValue(overlay, parentKey(run), decodeParent) : undefined;
-  const start = current === undefined ? reader.eventAt(run, 0)?.command : undefined;
-  return current ?? (start?.type === "RunStart" ? start.parent : undefined);
-}
 
 function rowOf(node: ServedNode, run: RunName | undefined): RunRow | null {
   const summary = run === undefined ? null : node.core.group.reader.statusSummary(run);

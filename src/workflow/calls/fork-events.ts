@@ -24,6 +24,8 @@ import type { RunReader } from "./run-reader.ts";
 export interface EventSummary {
   readonly seq: number;
   readonly type: Command["type"];
+  /** Size of the history up to and including this event. */
+  readonly historyBytes: number;
   /** Operation key; empty if it has none. */
   readonly key: string;
   readonly isStep: boolean;
@@ -83,7 +85,7 @@ const ACCEPTED: ReadonlySet<string | null> = new Set(["started", "existing", "do
 
 /** Summarizes an event. `isForeign` says that the run is a fork, and has kept the event from an earlier run. */
 export function summarize(
-  { seq, machineTime: time, command }: RunEvent,
+  { seq, machineTime: time, historyBytes, command }: RunEvent,
   isForeign = false,
 ): EventSummary {
   const { type } = command;
@@ -101,6 +103,7 @@ export function summarize(
   return {
     seq,
     type,
+    historyBytes,
     key,
     isStep: STEP.test(key),
     isForeign,

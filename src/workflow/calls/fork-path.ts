@@ -9,7 +9,7 @@
  * whether the fork keeps its result or makes it again. An *effect* here is a call that succeeded. A *round* is one iteration of a loop.
  */
 import { GRAPH_SIGNALS } from "../../model/base/names.ts";
-import { scopeOfKey } from "../../model/base/operation-key.ts";
+import { pathsAround, scopeOfKey } from "../../model/base/operation-key.ts";
 import {
   type ForkChecks,
   type OldCall,
@@ -66,27 +66,29 @@ function swappable(events: readonly EventSummary[], kept: Set<EventSummary>): st
     if (group === undefined) namesakes.set(baseOf(call), [call]);
     else group.push(call);
   }
-  /** Caches `racedAt` by scope. */
-  const raced = new Map<string, number>();
+  const raced = racedAt(calls, kept);
   for (const group of namesakes.values()) {
     const effect = group.find((call) => kept.has(call) && isEffect(call));
     if (effect === undefined || group.length < 2) continue;
-    const scope = scopeOfKey(effect.key);
-    const since = raced.get(scope) ?? racedAt(calls, scope, kept);
-    raced.set(scope, since);
+    const since = raced.get(scopeOfKey(effect.key)) ?? Infinity;
     if (group.some(({ after }) => after >= since)) return effect.key;
   }
   return null;
 }
 
-/** Finds the first two parallel steps of a scope that are not both kept. Returns the seq at which the earlier ended, or else Infinity. */
-function racedAt(calls: readonly EventSummary[], scope: string, kept: Set<EventSummary>): number {
-  const steps = calls.filter((call) => isEffect(call) && call.key.startsWith(scope));
-  const first = steps.find((one, at) => {
-    const next = steps[at + 1];
-    return next !== undefined && next.after < one.seq && !(kept.has(one) && kept.has(next));
-  });
-  return first?.seq ?? Infinity;
+/** Finds the first two parallel steps of each scope that are not both kept. Returns the seq at which the earlier ended, by path. */
+function racedAt(calls: readonly EventSummary[], kept: Set<EventSummary>): Map<string, number> {
+  const raced = new Map<string, number>();
+  const latest = new Map<string, EventSummary>();
+  for (const next of calls.filter(isEffect)) {
+    for (const path of pathsAround(next.key)) {
+      const one = latest.get(path);
+      latest.set(path, next);
+      if (one === undefined || raced.has(path)) continue;
+      if (next.after < one.seq && !(kept.has(one) && kept.has(next))) raced.set(path, one.seq);
+    }
+  }
+  return raced;
 }
 
 function describe({ type, name, key }: EventSummary): string {
