@@ -115,4 +115,22 @@ export const FEATURE_MUTANTS: readonly Mutant[] = [
     replacement: "bytes <= bytesMax || ",
     test: { file: "test/server/large-runs", name: "a preview reveals nothing of hidden values" },
   }),
+  mutant("queued steps: no note without a key", "a cancelled order that only waited is charged", {
+    file: "src/workflow/leader/step-task.ts",
+    original: "this.placement.queueKey || this.operation.outlivesCancel",
+    replacement: "this.placement.queueKey",
+    test: {
+      file: "test/scenarios/queued-steps",
+      name: "an order that only waited at a crash is not charged after its cancellation",
+    },
+  }),
+  mutant("forks: a continued run retries its refund", "every later month is billed twice", {
+    file: "src/workflow/calls/fork-calls.ts",
+    original: 'if (status === "continuedAsNew") checkContinued(',
+    replacement: 'if (status === "completed") checkContinued(',
+    test: {
+      file: "test/scenarios/fork-refusals",
+      name: "fork: the owed compensation of a continued run is not retried",
+    },
+  }),
 ];
