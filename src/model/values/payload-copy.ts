@@ -39,6 +39,8 @@ export interface PayloadOptions {
   readonly limitBytes: number;
   /** Encodes the value as if no type were registered. @defaultValue false */
   readonly ignoresTypes?: boolean;
+  /** A remedy that ends the message if the value is refused. @defaultValue none */
+  readonly advice?: string;
 }
 
 /** A copy that is ready to be serialized. */
@@ -400,7 +402,11 @@ class Copying {
   }
 
   #refuse(reason: string): never {
-    throw new UnserializableValueError({ path: this.#pathText, reason: `it is ${reason}` });
+    const advice = this.#options.advice === undefined ? "" : `. ${this.#options.advice}`;
+    throw new UnserializableValueError({
+      path: this.#pathText,
+      reason: `it is ${reason}${advice}`,
+    });
   }
 }
 

@@ -156,6 +156,8 @@ export function stepOutcome(operation: Operation, value: unknown, limitBytes: nu
 const RESULT = {
   stepName: "",
   limitBytes: 0,
+  advice:
+    "The step has run. Return only the data that you need, or nothing: async () => { await …; }",
   get field(): string {
     return `the result of step ${JSON.stringify(this.stepName)}`;
   },
