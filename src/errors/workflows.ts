@@ -15,12 +15,17 @@ export class HistoryLimitError extends RaftworkError {
     historyBytes: number;
     /** What takes most of it, such as `variable "messages"`. */
     filledBy?: string | undefined;
+    /** True if the run fails inside a saga that has something to undo. */
+    isInSaga?: boolean | undefined;
   }) {
     super(
       `Expected the history of workflow ${JSON.stringify(found.workflowId)} to stay within ` +
         `${found.historyEventsMax} events (historyEventsMax) and ${found.historyBytesMax} bytes (historyBytesMax), ` +
         `got ${found.historyLength} events and ${found.historyBytes} bytes` +
-        (found.filledBy === undefined ? "" : `; the largest part is ${found.filledBy}`),
+        (found.filledBy === undefined ? "" : `; the largest part is ${found.filledBy}`) +
+        (found.isInSaga
+          ? ". Its open saga is not undone. Raise the limit and fork the run; to undo the saga, cancel the fork"
+          : ""),
     );
     this.workflowId = found.workflowId;
   }

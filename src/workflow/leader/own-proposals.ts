@@ -2,7 +2,7 @@
 import { HistoryLimitError } from "../../errors/index.ts";
 import { LEVELS } from "../../model/base/levels.ts";
 import { type HistoryLimits, historyLimitStatus } from "../../model/base/limits.ts";
-import { type Command, encodeCommand, LONG_HISTORY_KEY } from "../../model/commands/command.ts";
+import { type Command, encodeCommand, LONG_HISTORY_KEY, OPEN_SAGA_PREFIX } from "../../model/commands/command.ts";
 import { failureOf } from "../../model/failure.ts";
 import type { RowSource } from "../../model/state/state-rows.ts";
 import type { Logger } from "../../util/logger.ts";
@@ -95,8 +95,14 @@ export class OwnProposals {
   #endFull(slot: RunSlot, full: FullHistory): void {
     if (!slot.term.once("failFullHistory")) return;
     this.#failing(slot);
+    const rows = [...slot.run.pendingOperations()];
+    const isInSaga = rows.some(({ key }) => key.startsWith(OPEN_SAGA_PREFIX));
     const failure = failureOf(
-      new HistoryLimitError({ ...full, filledBy: largestPart(slot.run, full, this.#state) }),
+      new HistoryLimitError({
+        ...full,
+        isInSaga,
+        filledBy: largestPart(slot.run, full, this.#state),
+      }),
     );
     const consumedThrough = slot.run.lastSeq;
     this.propose(slot, { type: "RunFail", ...refOf(slot), failure, consumedThrough }, NO_OWNER);
