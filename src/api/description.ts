@@ -26,8 +26,9 @@ export type RunStatus =
  * - `definition`: no node has its workflow registered, or the leader has lacked it for a minute.
  * - `blocked`: its function cannot continue on the node that answers.
  * - `paused`: a step with `whenExhausted: "pause"` has exhausted its attempts.
- * - `parked`: a step with `whenExhausted: "park"` has exhausted its attempts; or it has ended with `leftParked`, and neither `failed` nor
- *   `compensation` applies.
+ * - `parked`: a step with `whenExhausted: "park"` has exhausted its attempts; or it has ended with `leftParked`, and none of `failed`,
+ *   `compensation` and `saga` applies.
+ * - `saga`: it was cut off inside a saga, which is neither completed nor undone, and neither `failed` nor `compensation` applies.
  * - `retrying`: a step has failed three or more times and is being retried.
  * - `deadLetter`: it is a graph with a dead letter.
  * - `history`: its history is above 80% of a limit, not counting waiting messages, and it has not asked to continue as new.
@@ -39,6 +40,7 @@ export type RunStatus =
 export type LookReason =
   | "failed"
   | "compensation"
+  | "saga"
   | "messages"
   | "definition"
   | "blocked"
@@ -236,9 +238,8 @@ export interface RunDescription extends RunSummary {
   /** Keys of the compensations that have failed, and were not dismissed or left to a fork. `fork({ from: key })` retries one. */
   readonly owedCompensations: readonly string[];
   /**
-   * Keys of up to 100 steps with `"park"` that it has ended with, or that got no result although they may have taken effect. For a saga of
-   * such steps in which it was terminated or timed out, the path of the undo, such as `order#0/undo#0/`. Absent once it is dismissed, or a
-   * fork has taken them over.
+   * Keys of up to 100 steps that were parked when it ended, or that got no result although they may have taken effect. For a saga in which
+   * it was cut off, the path of the undo, such as `order#0/undo#0/`. Absent once it is dismissed, or a fork has taken them over.
    */
   readonly leftParked?: readonly string[] | undefined;
   /** Present while it has a parked step. */

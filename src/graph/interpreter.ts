@@ -386,6 +386,7 @@ export class Interpreter {
 
   /** Starts all items that can start now. */
   #advance(): void {
+    if (this.#done.length > 0) this.#support.acts();
     if (this.#isAdvancing) return;
     this.#isAdvancing = true;
     try {

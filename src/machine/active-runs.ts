@@ -433,7 +433,7 @@ export class TroubledRuns {
   /**
    * Ended runs that have left work undone, by their key in the status index. Those counted in `failed` are left out, so none counts twice.
    */
-  readonly owing: Map<string, Debt> = new Map();
+  readonly owing: Map<string, Debt | "saga"> = new Map();
   /** Active runs that have refused a message, because their histories are full. */
   readonly full: Set<ActiveRun> = new Set();
   /** Active runs whose histories are near a limit. */

@@ -87,6 +87,8 @@ export interface ActiveRun extends HistorySize {
   readonly pauseSeq: number | null;
   /** Retention after its end, in ms; null to use the leader's options. */
   readonly retentionMs: number | null;
+  /** The steps and sagas that it has given up (parked.ts). */
+  readonly leftParked?: readonly string[] | undefined;
   is(flag: RunFlag): boolean;
   pending(key: string): PendingOperation | undefined;
   /** Returns its pending operations, in no particular order. */

@@ -45,6 +45,17 @@ export function debtOf({ owed, leftParked, unhandled }: Debts): Debt | null {
   return unhandled === undefined ? null : "messages";
 }
 
+/** True if the run was cut off inside a saga, which it still owes. */
+export function isCutOff({ leftParked }: Pick<Debts, "leftParked">): boolean {
+  return leftParked?.some((key) => key.endsWith("/")) === true;
+}
+
+/** Returns the reason for which an ended run's debt needs attention. The rows under `owed/` store a saga that was cut off as "parked". */
+export function debtReasonOf(debts: Debts): Debt | "saga" | null {
+  const debt = debtOf(debts);
+  return debt === "parked" && isCutOff(debts) ? "saga" : debt;
+}
+
 /** The value of a row under `owed/` is one byte, a position in this list, so the order must not change. An empty value stands for 0. */
 export const DEBT_BYTES: readonly Debt[] = ["compensation", "messages", "parked"];
 
@@ -59,7 +70,7 @@ export function indexOwing(
   if (debt === null) return;
   const key = statusKey(run, record);
   if (isOwing) {
-    changes.runs.troubled.owing.set(key, debt);
+    changes.runs.troubled.owing.set(key, debtReasonOf(record) ?? debt);
     changes.put(
       owedKey(key),
       debt === "compensation" ? NO_VALUE : Uint8Array.of(DEBT_BYTES.indexOf(debt)),

@@ -8,18 +8,22 @@
  * - a step that is still parked when the run ends;
  * - a step that was parked with an unknown outcome (it may have taken effect) and never got a result;
  * - in a saga whose steps park, a step that fails with an unknown outcome;
- * - such a saga and its running steps, if the run is terminated or times out, because no compensation runs then.
+ * - a step with a compensation whose result could not be stored;
+ * - an open saga and its steps with a recorded start, if the run is *cut off*: it is terminated, times out or fills its history. No
+ *   compensation runs then.
  *
- * No event shows that a saga is open or a step is running. So such a saga has a `$saga:` row from its first step, compensation or call to
- * another run until the leader removes the row, and the starts of its steps are recorded.
+ * No event shows that a saga is open. So it has a `$saga:` row from when it may have something to undo until the leader removes the row.
  */
-import type { Checkpoint, StepSettled } from "../model/commands/command.ts";
+import { type Checkpoint, OPEN_SAGA_PREFIX, type StepSettled } from "../model/commands/command.ts";
 import { decodeOperationRecord, type OperationRecord } from "../model/run-record.ts";
 import { operationStateKey } from "../model/state/state-keys.ts";
 import { readValue } from "../model/state/state-rows.ts";
 import type { MachineRun } from "./active-runs.ts";
 import type { BatchChanges } from "./batch-changes.ts";
 import { putRunRecord } from "./run-events.ts";
+
+/** Key of the row of a graph's own saga, which stays open when the graph continues as new. */
+export const GRAPH_SAGA_KEY: string = `${OPEN_SAGA_PREFIX}undo#0/`;
 
 function parkingOf(
   run: MachineRun,

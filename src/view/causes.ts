@@ -79,6 +79,7 @@ const REASONS = {
   compensation: "owes a compensation",
   messages: "unhandled messages",
   parked: "parked",
+  saga: "saga cut off",
   retrying: "retrying",
   deadLetter: "dead letter",
   history: "near the history limit",

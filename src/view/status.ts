@@ -111,6 +111,8 @@ export function summarizeStatus(run: StatusInput, now: number): StatusSummary {
   const status = summaryOf(run, now);
   const { needsLook } = run;
   const isOpen = run.status === "running";
+  if (needsLook === "saga")
+    return { mark: "look", text: `${status.text}; cut off inside a saga`, cause: null };
   if (
     needsLook === "compensation" ||
     needsLook === "messages" ||
@@ -227,14 +229,14 @@ export function owedTexts(
   });
   if (owed.length > lines.length) lines.push(`and ${owed.length - lines.length} more`);
   const { leftParked = [] } = run;
-  // The path of a saga's undo ends with a slash.
-  const sagas = leftParked.flatMap((key) =>
-    key.endsWith("/") ? (key.split("/").at(-3) ?? []) : [],
-  );
-  for (const saga of sagas.slice(0, OWED_SHOWN_MAX))
+  // The path of a saga's undo ends with a slash. That of a graph's has no scope before it.
+  for (const path of leftParked.filter((key) => key.endsWith("/")).slice(0, OWED_SHOWN_MAX)) {
+    const scope = path.split("/").at(-3);
+    const saga = scope === undefined ? "its graph" : `the saga ${operationName(scope).name}`;
     lines.push(
-      `Has ended inside the saga ${operationName(saga).name}, before it had completed or been undone. To continue it: raftwork fork ${name}. Or check the effects of its steps, then: raftwork dismiss ${name}`,
+      `Was cut off inside ${saga}, before it had completed or been undone. To continue it: raftwork fork ${name}. To undo it, cancel that fork. Or check the effects of its steps, then: raftwork dismiss ${name}`,
     );
+  }
   const left = leftParked.flatMap((key) => (key.endsWith("/") ? [] : rowName(operationName(key))));
   if (left.length > OWED_SHOWN_MAX) left.splice(OWED_SHOWN_MAX, Infinity, "and more");
   if (left.length > 0)

@@ -57,7 +57,7 @@ describeModes(CALL_MODES, (mode, test) => {
       await (end === "terminate" ? run.terminate() : runtime.sleep("2h"));
       await runtime.restart();
       const ended = await run.describe();
-      expect(ended).toMatchObject({ needsLook: "parked", leftParked: ["order#0/undo#0/"] });
+      expect(ended).toMatchObject({ needsLook: "saga", leftParked: ["order#0/undo#0/"] });
       expect(owedTexts(ended)).toEqual([expect.stringContaining("inside the saga order,")]);
       await run.dismiss();
       expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
@@ -112,16 +112,7 @@ describeModes(CALL_MODES, (mode, test) => {
     });
   }
 
-  test("a run whose steps do not park needs none", async () => {
-    const workflow = orderWith([], {});
-    await using runtime = await openIn(mode, [workflow]);
-    const run = await runtime.startWorkflow(workflow);
-    await runtime.sleep("1h");
-    await run.terminate();
-    expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
-  });
-
-  for (const [after, parked] of [
+  for (const [after, saga] of [
     ["1h", 1],
     ["30h", 0],
   ] as const) {
@@ -137,7 +128,7 @@ describeModes(CALL_MODES, (mode, test) => {
       expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
       await runtime.sleep(after);
       await fork.terminate();
-      expect(await runtime.countNeedsLook()).toMatchObject({ all: parked, parked });
+      expect(await runtime.countNeedsLook()).toMatchObject({ all: saga, saga });
       expect(log).toHaveLength(charged);
     });
   }
@@ -161,7 +152,7 @@ describeModes(CALL_MODES, (mode, test) => {
         await run.terminate();
         reasons.push((await run.describe()).needsLook);
       }
-      expect(reasons).toEqual([null, "parked", null]);
+      expect(reasons).toEqual([null, "saga", null]);
     });
   }
 

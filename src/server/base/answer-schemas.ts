@@ -147,6 +147,7 @@ const rowEntries = {
       "blocked",
       "paused",
       "parked",
+      "saga",
       "retrying",
       "deadLetter",
       "history",

@@ -83,6 +83,7 @@ const REASONS = [
   "blocked",
   "paused",
   "parked",
+  "saga",
   "retrying",
   "deadLetter",
   "history",

@@ -27,7 +27,7 @@ import {
 import type { CommandResult, Effect } from "../../machine/effects.ts";
 import { Machine } from "../../machine/machine.ts";
 import { readMembers, readPublished } from "../../machine/members.ts";
-import { DEBT_BYTES } from "../../machine/owed.ts";
+import { DEBT_BYTES, isCutOff } from "../../machine/owed.ts";
 import { compareOperationKeys } from "../../model/base/operation-key.ts";
 import { allQueueStarts, allQueues } from "../../model/commands/queue-commands.ts";
 import {
@@ -542,11 +542,13 @@ export async function loadState(machine: Machine, disk: StateReader): Promise<vo
   await restoreQueues(machine, disk);
   machine.restoreFailed(await countFailed(disk));
   for await (const page of disk.scan(allOwing()))
-    for (const { key, value } of page)
-      machine.troubled.owing.set(
-        key.slice(owedKey("").length),
-        DEBT_BYTES[value[0] ?? 0] ?? "messages",
-      );
+    for (const row of page) {
+      const key = row.key.slice(owedKey("").length);
+      const debt = DEBT_BYTES[row.value[0] ?? 0] ?? "messages";
+      const run =
+        debt === "parked" && readValue(disk, runKey(parseStatusKey(key)), decodeRunRecord);
+      machine.troubled.owing.set(key, run && isCutOff(run) ? "saga" : debt);
+    }
 }
 
 /** Restores the settings of queues, and the times of recent starts, so that rate limits also apply across a restart. */

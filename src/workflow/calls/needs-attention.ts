@@ -9,7 +9,7 @@ import type { LookCounts, LookReason } from "../../api/description.ts";
 import { countedAttempts } from "../../machine/active-runs.ts";
 import type { ActiveRun, PendingOperation } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
-import { debtOf } from "../../machine/owed.ts";
+import { debtReasonOf } from "../../machine/owed.ts";
 import { SCHEDULE_RUN_PREFIX } from "../../model/base/names.ts";
 import { type Command, DEAD_LETTERS_KEY, type Failure } from "../../model/commands/command.ts";
 import { isPublished } from "../../model/commands/published.ts";
@@ -62,7 +62,7 @@ export class NeedsAttention {
   reasonOf(run: RunView): LookReason | null {
     const { machine } = this.#options;
     if (isOpenFailure(run) && machine.isNewest(run)) return "failed";
-    if (run.status !== "running") return debtOf(run);
+    if (run.status !== "running") return debtReasonOf(run);
     const active = machine.activeRun(run.workflowId);
     return active?.runNumber === run.runNumber ? this.#reasonOfActive(active) : null;
   }
@@ -110,8 +110,9 @@ export class NeedsAttention {
       const blockingError = deployedCode.blockingError(run) ?? runStatus.blockingError(run);
       return blockingError === null ? null : `${blockingError.name}: ${blockingError.message}`;
     }
+    if (reason === "saga") return "Its saga was cut off, and is neither completed nor undone";
     if (reason === "parked" && run.status !== "running")
-      return "It has given up a step or a saga, whose work may be missing or half done";
+      return "It has given up a step, whose work may be missing or half done";
     if (reason === "retrying" || reason === "paused" || reason === "parked")
       return rootCauseText(this.#newestFailure(run));
     if (reason === "deadLetter") return this.deadLettersOf(run)?.lastError ?? null;
@@ -135,7 +136,7 @@ export class NeedsAttention {
     const { machine, runStatus } = this.#options;
     const { failed, exhausted, retrying, owing } = machine.troubled;
     const schedule = this.#having("schedule").length;
-    const debts = { compensation: 0, parked: 0, messages: 0 };
+    const debts = { compensation: 0, saga: 0, parked: 0, messages: 0 };
     for (const debt of owing.values()) debts[debt] += 1;
     const parked = this.#having("parked");
     const counts = {
@@ -149,6 +150,7 @@ export class NeedsAttention {
       history: this.#having("history").length,
       schedule,
       compensation: debts.compensation,
+      saga: debts.saga,
       messages: debts.messages + this.#having("messages").length,
     };
     // A run counts only once. "definition" and "blocked" take precedence, so such a run is taken out of the counts above.

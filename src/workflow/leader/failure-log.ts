@@ -4,6 +4,7 @@
  */
 import { HeartbeatTimeoutError, StepTimeoutError } from "../../errors/index.ts";
 import type { RunEndedEffect } from "../../machine/effects.ts";
+import { isCutOff } from "../../machine/owed.ts";
 import type { Failure } from "../../model/commands/command.ts";
 import { errorOf, matchesError } from "../../model/failure.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
@@ -100,14 +101,15 @@ export class FailureLog {
     this.#logger.warn(fields, "the outcome of a step is unknown; it may have taken effect");
   }
 
-  /** Logs a run that failed or timed out. Other ends are intended, and are not logged. */
+  /** Logs a run that failed, timed out or was cut off inside a saga. Other ends are intended, and are not logged. */
   runEnded({ run, status, event: { command } }: RunEndedEffect): void {
-    if (status !== "timedOut" && status !== "failed") return;
+    if (status !== "timedOut" && status !== "failed" && !isCutOff(run)) return;
     const { workflowId, runNumber, workflowName } = run;
     const names = (): object => {
       const trace = activeTracing(this.#logger) === null ? undefined : this.#storedTrace(run);
       return { workflowId, runNumber, workflowName, ...traceFields(this.#logger, trace) };
     };
+    if (isCutOff(run)) this.#log(this.#runs, "a run was cut off; its saga is not undone", names);
     if (status === "timedOut") this.#log(this.#runs, "a run timed out", names);
     if (status === "timedOut" || command.type !== "RunFail") return;
     const { failure } = command;

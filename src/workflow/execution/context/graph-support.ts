@@ -288,6 +288,11 @@ export class GraphSupport {
     throws.handled.set(`${escapeName(nodeName)}#`, { error, seq: this.eventIndex });
   }
 
+  /** Reports that the graph has a node to undo, so that its run needs attention if it is cut off. */
+  acts(): void {
+    this.#cleanUp?.acts();
+  }
+
   /** Closes the graph's saga when its function ends, so that the run's clean-up does not try to undo it. */
   close(): void {
     this.#cleanUp?.close();
