@@ -24,9 +24,8 @@ import { attemptsMaxOf, durationOf } from "./world.ts";
 const SAGA_WAIT_MS = 30_000;
 
 export type Exemption =
-  | "clean-up was cut short"
+  | "a fork was blocked before its clean-up"
   | "the outcome of a step is unknown"
-  | "a result arrived after its run was cut"
   | "a compensation failed"
   | "an added compensation may have undone a step of unknown outcome"
   | "an added compensation of a failed step was taken for that of another"
@@ -64,9 +63,9 @@ const CHECKS: Readonly<Record<string, Check>> = {
       const run = facts.lastToEnter(effect);
       if (facts.hasCompleted(run, site.sagas)) continue;
       if (
-        facts.excuses("clean-up was cut short", facts.isCut(run)) ||
+        facts.reportsCut(facts.run(effect.by.run)) ||
+        facts.excuses("a fork was blocked before its clean-up", facts.isBlocked(run)) ||
         facts.excuses("the outcome of a step is unknown", facts.isInDoubt(effect)) ||
-        facts.excuses("a result arrived after its run was cut", facts.wasAbandoned(effect)) ||
         facts.excuses("the user chose to repeat", facts.isDropped(effect, run)) ||
         facts.excuses(
           "a fork warned that it had not reached the step",
@@ -180,7 +179,8 @@ const CHECKS: Readonly<Record<string, Check>> = {
       const isNode = site.sagas[0] === run.workflowId;
       if (isNode || hasUncaughtUndoFailure ? run.status !== "failed" : !isThrown)
         problems.push(`${site.path} stands, and ${runName(run)} is ${run.status}`);
-      if (problems.length > 0 && !facts.excuses("clean-up was cut short", facts.isCut(run)))
+      if (problems.length === 0 || facts.reportsCut(run)) continue;
+      if (!facts.excuses("a fork was blocked before its clean-up", facts.isBlocked(run)))
         yield* problems;
     }
   },
@@ -327,7 +327,7 @@ const PARKING_CHECKS: Readonly<Record<string, Check>> = {
       if (!isOpen || facts.hasCompleted(run, site.sagas) || run.needsLook !== null) continue;
       // Graphs have no `stepDefaults`, and their nodes never park. The check of all programs has counted these.
       const isOfGraph = /graph/.test(run.workflowName);
-      if (!isOfGraph || (!facts.isCut(run) && !facts.isInDoubt(effect)))
+      if (!isOfGraph || !facts.isInDoubt(effect))
         yield `${site.path} stands, and ${runName(run)} is ${run.status}`;
     }
   },
@@ -335,7 +335,6 @@ const PARKING_CHECKS: Readonly<Record<string, Check>> = {
 
 /** The exemptions that have nothing to do with forks. Where steps park, there are no others. */
 const WITHOUT_FORKS: ReadonlySet<Exemption> = new Set([
-  "clean-up was cut short",
   "the outcome of a step is unknown",
   "a compensation failed",
   "an update found no handler",
@@ -457,7 +456,7 @@ class Facts {
 
   /** `terminate` and `runTimeout` cut clean-up short. So does a parent that ends, unless it had to wait for the child. A blocked fork, and a run that waits for one, never get to it. */
   isCut(run: EndedRun): boolean {
-    if (run.status === "running" || this.ledger.blockedForks.has(runName(run))) return true;
+    if (this.isBlocked(run)) return true;
     if (run.status !== "terminated") return run.status === "timedOut";
     const parents = this.ledger.runs.filter(
       (one) =>
@@ -471,16 +470,17 @@ class Facts {
     return child.cancellation !== undefined || !isCancelled;
   }
 
-  /** The run was cut before the result arrived, and no fork has received it. */
-  wasAbandoned(effect: Effect): boolean {
-    const forks = this.forksOf(this.run(effect.by.run));
-    const last = this.lastToEnter(effect);
-    const { site, idempotencyKey } = effect.by;
-    const isRepeated = this.#attemptsOf(effect).some(({ run }) => this.run(run) === last);
-    return (
-      forks.some((run) => this.isCut(run)) &&
-      !isRepeated &&
-      this.receipt(last, site.path) !== idempotencyKey
+  isBlocked(run: EndedRun): boolean {
+    return run.status === "running" || this.ledger.blockedForks.has(runName(run));
+  }
+
+  /** The run or one of its forks was cut, lists an open saga, and needs attention. */
+  reportsCut(run: EndedRun): boolean {
+    return this.forksOf(run).some(
+      (one) =>
+        this.isCut(one) &&
+        one.needsLook !== null &&
+        one.leftParked?.some((key) => key.endsWith("/")),
     );
   }
 

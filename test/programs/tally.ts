@@ -15,9 +15,8 @@ export const FIXED_PROGRAMS = 200;
 
 /** The largest share of all programs that may need each exemption, in percent. */
 const EXEMPTION_PERCENT_MAX: Readonly<Record<TreeExemption | EntityExemption, number>> = {
-  "clean-up was cut short": 3,
+  "a fork was blocked before its clean-up": 1,
   "the outcome of a step is unknown": 2.5,
-  "a result arrived after its run was cut": 0.5,
   "a compensation failed": 1.5,
   "an added compensation may have undone a step of unknown outcome": 0.5,
   "an added compensation of a failed step was taken for that of another": 1,

@@ -6,9 +6,28 @@ const VERDICTS = "src/workflow/calls/message-verdicts.ts";
 const parked = (name: string) => ({ file: "test/scenarios/parked-steps", name });
 const decided = (name: string) => ({ file: "test/scenarios/unhandled-verdicts", name });
 const unused = (name: string) => ({ file: "test/scenarios/unused-signals", name });
+const cut = (name: string) => ({ file: "test/scenarios/cut-sagas", name });
 const PASSED_BY = parked("park: not a step with $name");
 
 export const REPAIR_MUTANTS: readonly Mutant[] = [
+  mutant("cut sagas: a full history is no cut", "the next run of the id hides a charge", {
+    file: "src/machine/run-end.ts",
+    original: '"timedOut" || isFull;',
+    replacement: '"timedOut";',
+    test: cut("a saga that fills its history is listed, and not undone"),
+  }),
+  mutant("cut sagas: a charge starts before the row", "a parent fails, and the charge is lost", {
+    file: PARKING,
+    original: " || missingSagaKey(task, work, owner) !== undefined;",
+    replacement: ";",
+    test: cut("a charge that starts as its parent fails is reported ($undo)"),
+  }),
+  mutant("cut sagas: a refused result is not listed", "a charge is neither refunded nor reported", {
+    file: PARKING,
+    original: "LEVELS.leftSagas) return true;",
+    replacement: "LEVELS.leftSagas) return undefined;",
+    test: cut("a charge whose result cannot be stored is listed ($code)"),
+  }),
   mutant("parking: shouldRetry not asked", "a declined card waits for an operator", {
     file: "src/model/retry-policy.ts",
     original: ' && policy.whenExhausted !== "park";',
