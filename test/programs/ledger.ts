@@ -136,6 +136,7 @@ export class Ledger {
   readonly overtakenMarkers = new Set<string>();
   /** Positions at which nodes were killed. */
   readonly crashes: number[] = [];
+  readonly leaderCrashesAtMs: number[] = [];
   /** The forks that were asked for, with their virtual times. */
   readonly forks: { readonly atMs: number; readonly resumesChildren: boolean }[] = [];
   refusedForks = 0;

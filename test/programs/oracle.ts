@@ -428,7 +428,10 @@ class Facts {
     );
   }
 
-  hasCrashAfter({ startedAt }: Attempt): boolean {
+  hasCrashAfter({ startedAt, startedAtMs, site }: Attempt): boolean {
+    // The assignment may have been on its way to the follower when the leader died.
+    const isJustBefore = (atMs: number): boolean => startedAtMs <= atMs + 1;
+    if (site.work.onFollower && this.ledger.leaderCrashesAtMs.some(isJustBefore)) return true;
     return this.ledger.crashes.some((at) => at > startedAt);
   }
 
