@@ -2,7 +2,12 @@
 import { HistoryLimitError } from "../../errors/index.ts";
 import { LEVELS } from "../../model/base/levels.ts";
 import { type HistoryLimits, historyLimitStatus } from "../../model/base/limits.ts";
-import { type Command, encodeCommand, LONG_HISTORY_KEY, OPEN_SAGA_PREFIX } from "../../model/commands/command.ts";
+import {
+  type Command,
+  encodeCommand,
+  LONG_HISTORY_KEY,
+  OPEN_SAGA_PREFIX,
+} from "../../model/commands/command.ts";
 import { failureOf } from "../../model/failure.ts";
 import type { RowSource } from "../../model/state/state-rows.ts";
 import type { Logger } from "../../util/logger.ts";

@@ -119,7 +119,7 @@ async function fatesOf({ receiver, ending, moment, trouble }) {
     const isWarned = lines.some(
       ({ fields, message }) => fields.workflowId === workflowId && message.includes("memory"),
     );
-    return [..."abc"].map((id) => {
+    return ["a", "b", "c"].map((id) => {
       const told = errors.has(workflowId + id) ? "rejected" : isWarned ? "warned" : "lost";
       const lost = listed.includes(id) ? "listed" : told;
       const fate = [lost, "booked"][bank.bookings(workflowId, id)] ?? "doubled";
