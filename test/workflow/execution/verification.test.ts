@@ -98,9 +98,9 @@ describe("recomputed values", () => {
     await commitFirst();
     // Its outcome is one event too many, so the run fails, after the earlier proposals.
     endSlow();
-    for (let left = 2; left > 0; left -= 1) await commitFirst();
+    for (let left = 3; left > 0; left -= 1) await commitFirst();
     const types = commandsOf(node).map(({ type }) => type);
-    expect(types).toEqual(["RunStart", "Checkpoint", "Checkpoint", "RunFail"]);
+    expect(types).toEqual(["RunStart", "Checkpoint", "Checkpoint", "StepHeartbeat", "RunFail"]);
     expect(node.mismatches).toEqual([]);
   });
 
@@ -334,7 +334,8 @@ describe("history", () => {
     await expect(node.run(workflow)).rejects.toMatchObject({
       cause: expect.objectContaining({ code: "ERR_HISTORY_LIMIT" }) as unknown,
     });
-    expect(commandsOf(node)).toHaveLength(21);
+    // Twenty events, the note that the history is near its limit, and the failure.
+    expect(commandsOf(node)).toHaveLength(22);
     expect(aborted).toBe(1);
     expect(lines.filter(({ message }) => message.includes("half of its limit"))).toHaveLength(1);
   });
@@ -362,7 +363,8 @@ describe("history", () => {
     }
     const run = await starting;
     await node.advance(1);
-    expect(node.log.proposed).toHaveLength(1);
+    // The note that the history is near its limit, and the failure.
+    expect(node.log.proposed).toHaveLength(2);
     node.log.depose();
     node.log.proposed = [];
     node.log.commitsAtOnce = true;
