@@ -15,7 +15,7 @@ import { got } from "../server/support/served.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 import { ringOf } from "../support/encrypted-files.ts";
 import { IS_SLOW, slowTest } from "../support/suite.ts";
-import { RELEASES, recorded } from "./releases.ts";
+import { corrected, RELEASES, recorded } from "./releases.ts";
 import { hasCompressedTable } from "./tables.ts";
 
 interface Scenario {
@@ -120,7 +120,9 @@ test.each(CHOSEN)("runs in a data directory of $name end as they do under it", a
     // Loads the run index, which must then follow the runs of the release to their ends.
     await runtime.countRuns();
     if (input.isRestored) await runtime.cluster.release();
-    expect(await Promise.race([scenario.resume(runtime), failure])).toEqual(expected.observed);
+    expect(await Promise.race([scenario.resume(runtime), failure])).toEqual(
+      corrected(expected.observed),
+    );
     expect(await Promise.race([scenario.outcomes(runtime), failure])).toEqual(expected.outcomes);
     // A prefix makes the count read the run records.
     const scanned = { workflowId: { prefix: "" } };

@@ -37,3 +37,8 @@ export function recorded(commit: string, name: string): unknown {
   const bytes = readFileSync(new URL(`recorded/${commit}/${name}`, import.meta.url));
   return JSON.parse((name.endsWith(".gz") ? gunzipSync(bytes) : bytes).toString());
 }
+
+/** Returns what a release has observed, with the one result that was corrected since: it called a saga that was cut off "parked". */
+export function corrected(observed: unknown): unknown {
+  return JSON.parse(JSON.stringify(observed).replaceAll(/"parked(: [^"]*undo#0\/")/g, '"saga$1'));
+}
