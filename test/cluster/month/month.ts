@@ -17,7 +17,8 @@ const LOWERED_RUNS_MAX = 100;
 /** Hourly reports take most of the test's time, but only with them does the schedule continue as new within the month. */
 const REPORTS_PER_DAY = IS_FULL ? 24 : 2;
 /** The errors that the incidents cause, after the workflow id. */
-const EXPECTED_ERROR = /^(order-\d+: a run failed|survey-\d+: run blocked on this node)$/;
+const EXPECTED_ERROR =
+  /^(order-\d+: a run (failed|was cut off; its saga is not undone)|survey-\d+: run blocked on this node)$/;
 /** Rows that outlive all runs: those of the cluster, the fences of statuses, and a queue's starts in its last window. */
 const PERMANENT_KEY = /^(machine$|retention$|members$|published\/|status\/[^/]+0$)/;
 /** The evening's check is at 23:30. No run ends near that time of day, so none is about to expire. */
