@@ -118,6 +118,18 @@ describeModes(withQuickCluster(CALL_MODES, "concurrent"), (mode, test) => {
     await isQuick(3, 20);
   });
 
+  test("only the first starts wait for the long clean-up after a failure", async () => {
+    await using runtime = await ending(30 * 86_400_000, "crash");
+    // A client's calls go to the three nodes in turn.
+    await Promise.all([3, 4, 5].map((one) => runtime.startWorkflow(inbox, 1, item(one))));
+    const from = runtime.now();
+    expect(await runtime.startWorkflow(inbox, 1, item(2))).toMatchObject(SAME);
+    expect(runtime.now() - from).toBeLessThan(20 + mode.lateMs);
+    await runtime.run.signal("tidied");
+    await errorOf(runtime.run.waitForCompletion());
+    expect(await runtime.startWorkflow(inbox, 1, item(2))).toMatchObject(NEXT);
+  });
+
   test("a longer callTimeout outlasts a long clean-up", async () => {
     await using runtime = await ending(17_000);
     expect(await runtime.startWorkflow(inbox, 1, { ...anew, callTimeout: "1m" })).toMatchObject(

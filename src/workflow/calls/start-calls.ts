@@ -3,8 +3,8 @@
  *
  * A start may find that the run with its workflow id is about to end, and so might never handle the start's signal or update. The state
  * machine then answers `closing` and changes nothing; the start is repeated after that run's end, and creates the next run. If the end
- * does not come in time, the last attempt is made without `awaitsEnd`, and so goes to the ending run. For a cancelled run that time
- * counts from the cancel, because its clean-up may last for weeks.
+ * does not come in time, the last attempt is made without `awaitsEnd`, and so goes to the ending run. A clean-up may last for weeks,
+ * so that time counts from its beginning.
  */
 import type { CallBounds, StartAnswer, StartRequest } from "../../api/service.ts";
 import { WaitTimeoutError, WorkflowNotFoundError } from "../../errors/index.ts";
@@ -30,8 +30,8 @@ const LAST_ATTEMPT_MS = 1000;
 const [CHECK_MS_MIN, CHECK_MS_MAX] = [20, 500];
 /** For each ending run, the earliest time to ask the leader again to load it. Shared, so that many waiting starts send one request. */
 const nextLoads = new WeakMap<object, number>();
-/** For each cancelled run, how far `isCancelledBefore` has read its history. Shared, so that many starts read each event once. */
-const cancelSearches = new WeakMap<object, { seq: number; cancelledBy: number }>();
+/** For each run that cleans up, how far `cleansUpSince` has read its history. Shared, so that many starts read each event once. */
+const cleanUps = new WeakMap<object, { seq: number; beganBy: number }>();
 const NOT_ENDED =
   "the run is ending, but has not ended in time for a start; the start goes to this run, which may not handle it";
 
@@ -162,7 +162,7 @@ async function startOrJoin(
     const run = { workflowId: result.workflowId ?? start.workflowId, runNumber: result.runNumber };
     const reserveMs = request.awaitsEnd ? Math.min(LAST_ATTEMPT_MS, bounds.timeoutMs / 2) : 0;
     const isOwn = request.awaitsEnd && isWithin(bounds.caller, run, parts);
-    const wait = { ...left(reserveMs), afterCancelMs: bounds.timeoutMs - reserveMs };
+    const wait = { ...left(reserveMs), cleanUpMs: bounds.timeoutMs - reserveMs };
     if (!isOwn && (await waitForEnd(context, run, request, wait))) continue;
     if (!request.awaitsEnd) return result;
     request = { ...start, awaitsEnd: false };
@@ -192,12 +192,11 @@ async function waitForEnd(
   { parts, queries, waits }: CallContext,
   run: RunName,
   start: RunStart,
-  bounds: CallBounds & { readonly afterCancelMs: number },
+  bounds: CallBounds & { readonly cleanUpMs: number },
 ): Promise<boolean> {
   const { applyLoop, engine, scheduler, logger, log } = parts;
   const isOverdue = (): boolean =>
-    start.awaitsEnd === true &&
-    isCancelledBefore(run, log.machineTimeNow() - bounds.afterCancelMs, parts);
+    start.awaitsEnd === true && cleansUpSince(run, log.machineTimeNow() - bounds.cleanUpMs, parts);
   const [from, { machineTime }] = [scheduler.now(), applyLoop.machine];
   const end = waits.ending(run, bounds).then(
     () => "ended",
@@ -243,19 +242,24 @@ async function waitForEnd(
   return found === "ended";
 }
 
-/** True if an active run was cancelled by machine time `time`. Reads its history backwards, to the Cancel or to an event that old. */
-function isCancelledBefore(name: RunName, time: number, parts: GroupParts): boolean {
+/**
+ * True if an active run has been cleaning up since machine time `time`. Reads the history of a cancelled run backwards, to the Cancel or
+ * to an event that old. No event marks any other clean-up, so that counts from the first start that meets it on this node.
+ */
+function cleansUpSince(name: RunName, time: number, parts: GroupParts): boolean {
   const { machine } = parts.applyLoop;
   const run = machine.activeRun(name.workflowId);
-  if (run?.runNumber !== name.runNumber || !run.cancelRequested) return false;
-  const search = cancelSearches.get(run) ?? { seq: run.lastSeq, cancelledBy: Infinity };
-  cancelSearches.set(run, search);
-  while (search.cancelledBy > time && search.seq > 0) {
+  if (run?.runNumber !== name.runNumber || !(run.cancelRequested || run.is("cleaningUp")))
+    return false;
+  const seq = run.cancelRequested ? run.lastSeq : 0;
+  const search = cleanUps.get(run) ?? { seq, beganBy: parts.log.machineTimeNow() };
+  cleanUps.set(run, search);
+  while (search.beganBy > time && search.seq > 0) {
     const event = parts.reader.eventAt(machine.findRun(run.workflowId) as RunView, search.seq);
-    search.cancelledBy = event?.machineTime ?? search.cancelledBy;
+    search.beganBy = event?.machineTime ?? search.beganBy;
     search.seq = event?.command.type === "Cancel" ? 0 : search.seq - 1;
   }
-  return search.cancelledBy <= time;
+  return search.beganBy <= time;
 }
 
 /**
