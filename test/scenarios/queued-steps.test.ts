@@ -35,6 +35,49 @@ test("an order that only waited at a crash is not charged after its cancellation
   expect(await shop.runtime.countNeedsLook()).toMatchObject({ all: 0 });
 });
 
+test.each([
+  ["stepConcurrency", {}],
+  ["a label", { runOn: { label: "bank" } }],
+])("a charge that waited for %s at a crash does not delay its cancellation", async (_, options) => {
+  const busy = defineWorkflow({ name: "busy", version: 1 }, async (ctx) =>
+    ctx.step("work", () => new Promise<void>(() => {}), { priority: 1 }),
+  );
+  const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) =>
+    ctx.saga("order", (saga) => saga.step("charge", () => {}, { ...options, compensate() {} })),
+  );
+  const workflows = [busy, order];
+  await using runtime = await TestRuntime.open({ workflows, stepConcurrency: 1, stepGrace: 0 });
+  await runtime.startWorkflow(busy, undefined, { workflowId: "a" });
+  await runtime.startWorkflow(order, undefined, { workflowId: "b" });
+  await runtime.sleep("1s");
+  await runtime.restart();
+  await runtime.getRun("b").cancel();
+  await runtime.sleep("1s");
+  expect(await runtime.getRun("b").describe()).toMatchObject({
+    status: "cancelled",
+    needsLook: null,
+  });
+});
+
+test("the last handlers of a run do not wait behind the steps of other runs", async () => {
+  const quick = defineQueue({ name: "quick", rate: { limit: 1, per: 100 } });
+  const entity = defineWorkflow({ name: "entity", version: 1 }, async (ctx) => {
+    ctx.onUpdate("run", { handle: () => ctx.runNumber });
+    ctx.onSignal("work", {
+      exclusive: true,
+      handle: (own) => own.step("work", () => {}, { queue: quick }),
+    });
+    await ctx.waitForSignal("close");
+  });
+  await using runtime = await TestRuntime.open({ workflows: [entity] });
+  for (const workflowId of "abcdefghij")
+    for (let at = 0; at < 25; at += 1)
+      await runtime.startWorkflow(entity, undefined, { workflowId, signal: { name: "work" } });
+  await runtime.getRun("a").signal("close");
+  await runtime.sleep("3s");
+  expect(await runtime.updateWithStart(entity, { workflowId: "a" }, "run")).toBe(2);
+});
+
 test("the rate of a step queue holds across restarts", async () => {
   await using shop = await openOrders([{}, {}, {}]);
   for (const count of [1, 2, 3]) {

@@ -44,8 +44,8 @@ const NO_DETAILS = new Uint8Array(0);
 
 /**
  * Returns the not-started note, which is stored as an empty heartbeat of the first attempt. It is written for a step that waits during a
- * drain or a pause, so that the next leader does not count an attempt that never ran. A step that waits in a queue gets it if it has a
- * `queueKey`, or if a cancellation would wait for it.
+ * drain or a pause, so that the next leader does not count an attempt that never ran. A step that waits for a queue or a worker gets
+ * it if it has a `queueKey`, or if a cancellation would wait for it.
  */
 export function notStartedNote(slot: RunSlot, key: string): Command {
   return { type: "StepHeartbeat", key, attempt: 1, details: NO_DETAILS, ...refOf(slot) };
