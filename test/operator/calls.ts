@@ -62,7 +62,7 @@ function fork({ run, choose, script }: Desk, options: object = {}) {
       { input: script(), from: 0 },
       { keepSignals: false },
       { queued: true },
-      { queued: false },
+      { queued: false, handledChild: "refuse" },
       { afterFailure: "keep" },
       { afterFailure: "repeat" },
     ),

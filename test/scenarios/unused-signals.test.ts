@@ -199,3 +199,31 @@ test("a signal whose step has run keeps its id when a fork is terminated before 
   await ended(run);
   expect((await send("a")).started).toBe(false);
 });
+
+test("the guide's handler for signals that need work handles 100 slow ones, and its run ends", async () => {
+  const indexed = [];
+  const { runtime, send, warnings } = await open(async (ctx) => {
+    let busy = false;
+    ctx.onSignal("page", {
+      exclusive: true,
+      handle: async (own, page) => {
+        busy = true;
+        await own.sleep("3s");
+        await own.step("index", () => void indexed.push(page));
+        busy = false;
+      },
+    });
+    while (await ctx.condition(() => busy, { timeout: "1s" })) {
+      await ctx.condition(() => !busy || ctx.history.continueAsNewSuggested);
+      if (ctx.history.continueAsNewSuggested) return ctx.continueAsNew();
+    }
+  });
+  for (const page of range(100)) {
+    await send(page);
+    await runtime.sleep(page % 25 === 0 ? "2m" : "500ms");
+  }
+  expect(indexed).toEqual(range(100));
+  expect(await runtime.countRuns({ status: "completed" })).toBe(4);
+  expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+  expect(warnings()).toEqual([]);
+});

@@ -371,7 +371,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
   ),
   fc.record<TimerCancelled>({ type: fc.constant("TimerCancelled" as const), ...ref, key }),
   fc.record<Signal>(
-    { type: fc.constant("Signal" as const), ...message },
+    { type: fc.constant("Signal" as const), ...message, withStart: fc.constant(true) },
     { requiredKeys: [...MESSAGE] },
   ),
   fc.record<Update>(
@@ -418,6 +418,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
       consumedThrough: anyNumber,
       allSeen: fc.constant(true),
       unconsumed: fc.array(anyNumber, { minLength: 1, maxLength: 3 }),
+      unused: ranges.filter(({ length }) => length > 0),
     },
     { requiredKeys: ["type", "workflowId", "runId", "value", "consumedThrough"] },
   ),
