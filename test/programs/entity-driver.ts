@@ -292,20 +292,24 @@ class EntityDriver {
       ({ send, isAcknowledged, isAnswered, isExclusive }) =>
         isAnswered || (isAcknowledged && !isExclusive && send.type === "signal"),
     );
+    const asked = Math.max(...this.#ledger.inherited.keys());
     // A run that was ended before it had registered the handler has none, nor has a graph outside of its flow node.
     const answer = await this.#root.query("seen").catch(async (error: unknown) => {
       if (isOneOf(error, ["ERR_WORKFLOW_NOT_FOUND"])) return undefined;
       const hasNone = isOneOf(error, ["ERR_HANDLER_NOT_FOUND"]);
-      if (hasNone && (this.#entity.place === "flow" || !(await this.#isOpen()))) return undefined;
+      if (hasNone && (this.#entity.place === "flow" || !(await this.#isOpen(asked))))
+        return undefined;
       throw error;
     });
     this.#ledger.write(`the query sees ${JSON.stringify(answer)}`);
     if (answer !== undefined) this.#ledger.queries.push({ ...(answer as Query), after });
   }
 
-  /** True if the newest run is running, and nobody has cancelled it. */
-  async #isOpen(): Promise<boolean> {
-    const newest = (await this.#runs()).at(-1);
+  /** True if the newest run is running, and nobody has cancelled it or ended a run from the number `from` on. */
+  async #isOpen(from = Infinity): Promise<boolean> {
+    const runs = await this.#runs();
+    const newest = runs.pop();
+    if (runs.some((run) => run.runNumber >= from && run.status !== "continuedAsNew")) return false;
     return newest?.status === "running" && newest.history.every(({ type }) => type !== "Cancel");
   }
 
