@@ -417,6 +417,29 @@ describeModes(MODES, (mode, test) => {
     expect(await outcome(runtime, 300)).toBe(300);
     expect(effects).toEqual(["charge", "refund", "charge"]);
   });
+
+  test("fork: an update that a cancel has left without a handler is handled once, when it is repeated", async () => {
+    const account = defineWorkflow({ name: "account", version: 1 }, async (ctx) => {
+      for (let at = 0; at < 20; at += 1) await ctx.replicatedVar(`setting ${at}`, true);
+      let payments = 0;
+      await ctx.scope("open", async (open) => {
+        open.onUpdate("pay", { handle: () => (payments += 1) });
+        await open.waitForSignal("close");
+      });
+      return payments;
+    });
+    await using runtime = await openIn(mode, [account]);
+    const pay = () => runtime.updateWithStart(account, { workflowId: "a", updateId: "1" }, "pay");
+    const first = pay().catch(() => null);
+    const run = runtime.getRun("a");
+    while ((await run.cancel().catch(({ code }) => code)) === "ERR_WORKFLOW_NOT_FOUND");
+    await first;
+    await runtime.sleep("10s");
+    const fork = await run.fork();
+    expect(await pay()).toBe(1);
+    await fork.signal("close");
+    expect(await fork.waitForCompletion({ timeout: "1m" })).toBe(1);
+  });
 });
 
 plainTest(

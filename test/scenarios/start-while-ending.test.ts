@@ -137,9 +137,9 @@ describeModes(withQuickCluster(CALL_MODES, "concurrent"), (mode, test) => {
     );
   });
 
-  test("a plain start, a repeated signal and a signal that the clean-up awaits do not wait", async () => {
+  test("a plain start and a signal that the clean-up awaits do not wait", async () => {
     await using runtime = await ending(8000);
-    for (const options of [ada, item(0), { ...ada, signal: { name: "tidied" } }])
+    for (const options of [ada, { ...ada, signal: { name: "tidied" } }])
       expect(await runtime.startWorkflow(inbox, 1, options)).toMatchObject(SAME);
     expect(runtime.warnings()).toEqual([]);
   });

@@ -215,7 +215,7 @@ test("the guide's handler for signals that need work handles 100 slow ones, and 
     });
     while (await ctx.condition(() => busy, { timeout: "1s" })) {
       await ctx.condition(() => !busy || ctx.history.continueAsNewSuggested);
-      if (ctx.history.continueAsNewSuggested) return ctx.continueAsNew();
+      if (ctx.history.continueAsNewSuggested) await ctx.continueAsNew();
     }
   });
   for (const page of range(100)) {
@@ -226,4 +226,86 @@ test("the guide's handler for signals that need work handles 100 slow ones, and 
   expect(await runtime.countRuns({ status: "completed" })).toBe(4);
   expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
   expect(warnings()).toEqual([]);
+});
+
+const indexLater = (own) => own.sleep("1m").then(() => own.step("index", () => {}));
+
+async function inHandlers(ctx) {
+  ctx.onSignal("page", indexLater);
+  await ctx.waitForSignal("close");
+}
+
+async function besidePolling(ctx) {
+  const forever = async (once) => {
+    for (;;) await once();
+  };
+  await Promise.all([
+    forever(() => ctx.waitForSignal("page").then(() => indexLater(ctx))),
+    forever(() => ctx.step("poll", () => {}).then(() => ctx.sleep("7s"))),
+  ]);
+}
+
+function withCleanUp(duration) {
+  return async (ctx) =>
+    inHandlers(ctx).finally(() => ctx.scope("end", (end) => end.sleep(duration), { shield: true }));
+}
+
+test.each([
+  ["another handler's step", inHandlers],
+  ["a polling step", besidePolling],
+])("a signal that is cancelled in its sleep is listed if %s may have used it", async (_, body) => {
+  const { runtime, send, ended } = await open(body);
+  const run = await send("a");
+  await runtime.sleep("30s");
+  await send("b");
+  await runtime.sleep("45s");
+  await run.cancel();
+  expect((await ended(run)).unhandledMessages).toMatchObject([{ mayBeHandled: true }]);
+});
+
+test("the signal of a start is listed if its handler is cancelled in a sleep", async () => {
+  const { runtime, send, ended } = await open(inHandlers);
+  const run = await send("a");
+  await runtime.sleep("1s");
+  await run.cancel();
+  expect((await ended(run)).unhandledMessages).toMatchObject([{ index: 1, needsNewId: true }]);
+});
+
+test("an order that is cancelled between its approval and its shipment needs no attention", async () => {
+  const { runtime, send, start, ended } = await open(async (ctx) => {
+    ctx.onSignal("snooze", (own) => own.sleep("1d"));
+    await ctx.saga("order", async (saga) => {
+      await saga.step("reserve", () => {}, { compensate() {} });
+      await saga.waitForSignal("page");
+      await indexLater(saga);
+    });
+  });
+  const run = await start();
+  await Promise.all([send("a"), run.signal("snooze")]);
+  await runtime.sleep("1s");
+  await run.cancel();
+  expect(await ended(run)).toMatchObject({ status: "cancelled", needsLook: null });
+});
+
+test("a repeat between the cancel and the end reaches the next run, unless its signal is handled", async () => {
+  const { runtime, send, ended } = await open(withCleanUp("3s"));
+  const run = await send("a");
+  await ended(run);
+  await send("b");
+  await run.cancel();
+  const repeats = await Promise.all([send("a"), send("b")]);
+  expect(repeats.map(({ runNumber }) => runNumber)).toEqual([1, 2]);
+  expect((await ended(run)).needsLook).toBeNull();
+  expect(runtime.executions("index")).toBe(2);
+});
+
+test("a cancelled run lists the signals with start that it accepts during a long clean-up", async () => {
+  const { send, start, ended } = await open(withCleanUp("30m"));
+  const run = await start();
+  await send("before");
+  await run.cancel();
+  for (const id of "abc") await send(id);
+  await run.signal("page");
+  const { needsLook, unhandledMessages } = await ended(run);
+  expect([needsLook, unhandledMessages.length]).toEqual(["messages", 3]);
 });

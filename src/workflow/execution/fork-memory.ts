@@ -159,7 +159,10 @@ export class ForkMemory {
         if (stoppedBy !== null && work.type === "step" && !work.mayHaveRun)
           this.neverStarted.add(stopped);
     } else if (command.outcome.type === "failure")
-      this.#executor.signals.dropWaiting(command.requestId);
+      this.#executor.signals.dropWaiting(
+        command.requestId,
+        this.#executor.call.rules.dropsFailedUpdates,
+      );
     return true;
   }
 

@@ -43,6 +43,8 @@ export interface ReceivedSignal extends EventPosition {
   /** Index among all messages of the run, by which buffered messages of different names are delivered in order. */
   readonly place: number;
   readonly payload: Uint8Array;
+  /** Signals only: true if the sender has chosen an id, so that a repeat is dropped. */
+  readonly keepId?: boolean | undefined;
   /** Updates only: the id under which the result is stored for the caller. */
   readonly requestId?: Uint8Array | undefined;
   /** True for an update that was accepted before its handler was registered, and so still needs a decision. */
@@ -147,12 +149,12 @@ export class Signals {
 
   /** Receives the next signal of the history. Returns the wait that it settles, if any. */
   receive(
-    signal: Pick<ReceivedSignal, "name" | "payload">,
+    signal: Pick<ReceivedSignal, "name" | "payload" | "keepId">,
     place: EventPosition,
   ): Operation | null {
-    const { name, payload } = signal;
+    const { name, payload, keepId } = signal;
     const box = this.#box(name);
-    const received = { name, payload, ...place, ...this.#count(box) };
+    const received = { name, payload, keepId, ...place, ...this.#count(box) };
     if (this.#deliverToHandler(box, received)) return null;
     const wait = this.decision === null ? nextWait(box) : undefined;
     if (wait === undefined) box.buffered.push(copyForBuffer(received));
@@ -346,10 +348,10 @@ export class Signals {
     return size;
   }
 
-  /** Removes an update that waits for an exclusive handler. A fork calls it for an update that has already failed in its source. */
-  dropWaiting(requestId: Uint8Array): void {
+  /** Removes an update that waits for an exclusive handler, or with `isAny` for any. A fork calls it for one that has failed in its source. */
+  dropWaiting(requestId: Uint8Array, isAny: boolean): void {
     for (const { kind, handler, buffered } of this.#boxes.values()) {
-      if (kind !== "update" || handler?.isExclusive !== true) continue;
+      if (kind !== "update" || !(isAny || handler?.isExclusive)) continue;
       const at = buffered.findLastIndex(
         (update) => update.requestId && Buffer.compare(update.requestId, requestId) === 0,
       );

@@ -16,14 +16,16 @@ import type { SeqRange } from "../../model/commands/command.ts";
 import { SmallMap } from "../../util/small-map.ts";
 import type { ContextHost } from "./context/context-host.ts";
 import type { Operation } from "./operation.ts";
-import type { EventPosition } from "./signals.ts";
+import type { EventPosition, ReceivedSignal } from "./signals.ts";
 import { WORK_KINDS } from "./work-kinds.ts";
 
 /** `inMemory`: the run has only kept the message, which may be all that it needs. */
 export type Fate = "unhandled" | "unknown" | "inMemory";
 
+type Message = Pick<ReceivedSignal, "seq" | "behind" | "name" | "keepId">;
+
 /** A message that a handler or a wait has got. */
-export interface Taken extends EventPosition {
+export interface Taken extends Message {
   /** Seq of the event in whose turn it was taken. */
   readonly turn: number;
   readonly isUpdate: boolean;
@@ -80,6 +82,8 @@ export class TakenMessages {
   readonly #used: Range[] = [];
   #unused: Range[] = [];
   readonly #calls = new Map<Operation, Call>();
+  /** Names of the signals that a wait has passed on to a step or a send. */
+  readonly #namesWithWork = new SmallMap<true>();
   /** The handler calls in progress, by the path of their scope. */
   readonly #handlers = new SmallMap<Taken>();
   /** The message whose handler is on the stack. */
@@ -125,11 +129,22 @@ export class TakenMessages {
   }
 
   /** Called when a wait gets a message, or the handler whose scope has this `path`. */
-  taken({ seq, behind }: EventPosition, path?: string, isUpdate = false): Taken {
+  taken({ seq, behind, name, keepId }: Message, path?: string, isUpdate = false): Taken {
     const { consumedThrough: turn, call } = this.#executor;
     const handler = path === undefined ? "none" : "running";
     const [at, isLate] = [(this.#clock += 1), call.hasEnded];
-    const message: Taken = { seq, behind, turn, isUpdate, at, isLate, handler, calls: 0 };
+    const message: Taken = {
+      seq,
+      behind,
+      name,
+      keepId,
+      turn,
+      isUpdate,
+      at,
+      isLate,
+      handler,
+      calls: 0,
+    };
     if (isLate) this.#earlyResult ??= call.encodeResult();
     this.#open.add(message);
     if (path === undefined) this.#resting.push(message);
@@ -182,7 +197,10 @@ export class TakenMessages {
     const stage = isCleanUp ? "cleanUp" : "work";
     if (handler !== null) this.#open.delete(handler);
     else this.#outerAt[stage] = Math.max(this.#outerAt[stage], at);
-    if (cause !== null && !isCleanUp) this.#open.delete(cause);
+    if (cause !== null && !isCleanUp) {
+      this.#open.delete(cause);
+      if (cause.handler === "none") this.#namesWithWork.set(cause.name, true);
+    }
     this.#read();
   }
 
@@ -247,9 +265,13 @@ export class TakenMessages {
       const isInterrupted = isHandling || left.isBusy;
       // A handler without a call of its own waits for other work, as behind a mutex.
       const isNext = isHandling && message.calls === 0 && left.hasWork;
-      if (isNext || status === "failed" || (status === "timedOut" && isInterrupted))
+      const isSleeping = message !== undefined && left.sleeping.has(message);
+      // It was on its way to its work, and a repeat would be dropped. A sleep after a wait shows that only if others took that way.
+      const isMidway =
+        message?.keepId && (isHandling || (isSleeping && this.#namesWithWork.get(message.name)));
+      if (isNext || isMidway || status === "failed" || (status === "timedOut" && isInterrupted))
         return [range, mayBeUsed ? "unknown" : "unhandled"];
-      const isCutOff = isInterrupted || (message !== undefined && left.sleeping.has(message));
+      const isCutOff = isInterrupted || isSleeping;
       // The signal of the start cannot be repeated, and to cancel its run in a sleep is no reason for attention.
       const isFinal = range.through === 1 && call.isStartedBySignal;
       const isFreed = isCutOff && !mayBeUsed && !isFinal && status !== "timedOut";

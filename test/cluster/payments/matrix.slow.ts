@@ -150,6 +150,7 @@ async function listedIn(runtime, workflowId) {
 /** The documented limit: the engine cannot tell these payments from state that the run only keeps. */
 function isOnlyInMemory({ receiver, ending }, { call, point }, trouble) {
   if (ending.startsWith("failed") && !trouble.includes("terminated")) return false;
+  if (receiver.includes("handler") && !trouble.includes("terminated")) return false;
   return receiver === "a list" || (point === "receipt" && ["sleep", "timeout"].includes(call));
 }
 

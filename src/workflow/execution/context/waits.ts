@@ -134,7 +134,8 @@ export function deliverMessage(
   }
   const wait = executor.signals.receive(message, place);
   if (wait === null) return;
-  settleWait(executor, wait, { ...place, name: message.name, payload: message.payload });
+  const { name, payload, keepId } = message;
+  settleWait(executor, wait, { name, payload, keepId, ...place });
   if (!executor.signals.hasLaterWait(message.name, wait)) return;
   executor.logger.warn(
     { key: wait.key },
@@ -145,7 +146,7 @@ export function deliverMessage(
 function settleWait(
   executor: ContextHost,
   wait: Operation,
-  signal: Pick<ReceivedSignal, "name" | "payload" | "seq" | "behind">,
+  signal: Pick<ReceivedSignal, "name" | "payload" | "keepId" | "seq" | "behind">,
 ): void {
   const { name, payload } = signal;
   try {
