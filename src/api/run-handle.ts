@@ -299,6 +299,7 @@ export class RunHandle {
       input,
       keepSignals,
       queued,
+      cancelled: checked.cancelled,
       children,
       handledChild,
       afterFailure,

@@ -476,6 +476,8 @@ export interface ForkOptions extends CallOptions {
    * @defaultValue false: a fork from the middle of a run resumes at once
    */
   queued?: boolean | undefined;
+  /** Whether the new run is cancelled from its start, so that it only cleans up. This undoes a saga that was cut off. @defaultValue false */
+  cancelled?: boolean | undefined;
   /**
    * `"resume"` forks the failed and terminated children too, and theirs, so that their completed steps do not run again.
    * @defaultValue "restart", with a warning: such a child starts over
@@ -506,6 +508,7 @@ export function forkOptions(options: ForkOptions | undefined): ForkOptions {
       "version",
       "keepSignals",
       "queued",
+      "cancelled",
       "children",
       "handledChild",
       "afterFailure",
@@ -525,6 +528,11 @@ export function forkOptions(options: ForkOptions | undefined): ForkOptions {
   if (workflowId !== undefined) assertWellFormed(workflowId, "fork.workflowId");
   checkFlag("fork.keepSignals", keepSignals);
   checkFlag("fork.queued", queued);
+  checkFlag("fork.cancelled", checked.cancelled);
+  if (checked.cancelled && queued) {
+    const expected = "false with `cancelled`, because a clean-up waits in no queue";
+    throw new InvalidArgumentError({ field: "fork.queued", expected, found: "true" });
+  }
   oneOf("fork.handledChild", checked.handledChild, ["fork", "refuse"]);
   oneOf("fork.children", checked.children, ["restart", "resume"]);
   if (

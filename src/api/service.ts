@@ -96,6 +96,7 @@ export interface ForkRequest {
   readonly keepSignals: boolean;
   /** Whether the new run waits in the queue of its workflow. */
   readonly queued: boolean;
+  readonly cancelled?: boolean | undefined;
   /** What becomes of failed and terminated children. Undefined if the caller has not chosen: they restart. */
   readonly children?: "restart" | "resume" | undefined;
   /** Undefined if the caller has not chosen: the child is forked, with a warning. */

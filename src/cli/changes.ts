@@ -43,6 +43,7 @@ export interface ForkFlags extends ChangeFlags, ChoiceFlags {
   readonly id?: string | undefined;
   readonly signals: boolean;
   readonly queued?: boolean | undefined;
+  readonly cancelled?: boolean | undefined;
   readonly dryRun?: boolean | undefined;
 }
 
@@ -123,7 +124,10 @@ function retryText(run: RunAnswer): string {
 }
 
 function dismissalText(run: RunAnswer): string {
-  const debt = debtText(run);
+  // Only failed children are dismissed with their parent.
+  const children = run.children.filter(({ status }) => status === "failed");
+  const failedBecauseOf = run.failedBecauseOf?.status === "failed" ? run.failedBecauseOf : null;
+  const debt = debtText({ ...run, children, failedBecauseOf });
   return debt === "" ? DONE.dismiss : `${DONE.dismiss}. ${debt} That is given up.`;
 }
 
@@ -158,6 +162,7 @@ export async function fork(workflowIds: readonly string[], flags: ForkFlags): Pr
     input: await jsonArgument(flags.input, "--input"),
     keepSignals: signals ? undefined : false,
     queued: flags.queued,
+    cancelled: flags.cancelled,
     children: flags.children,
     afterFailure: flags.afterFailure,
   };

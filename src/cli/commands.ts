@@ -388,6 +388,9 @@ function addForks(raftwork: Command): void {
     .option("-y, --yes", "do not ask: keep such steps and restart children, with a warning")
     .option("--queued", "wait in the workflow's queue, within its limits")
     .addOption(
+      new Option("--cancelled", "only clean up, which undoes open sagas").conflicts("cause"),
+    )
+    .addOption(
       new Option(
         "--dry-run",
         "name the steps that would run again or be kept, and start nothing",

@@ -167,6 +167,7 @@ export class RemoteService implements api.WorkflowService {
       input: request.input === null ? undefined : exactOf(request.input),
       keepSignals: request.keepSignals,
       queued: request.queued,
+      cancelled: request.cancelled,
       children: request.children,
       handledChild: request.handledChild,
       afterFailure: request.afterFailure,

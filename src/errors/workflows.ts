@@ -24,7 +24,7 @@ export class HistoryLimitError extends RaftworkError {
         `got ${found.historyLength} events and ${found.historyBytes} bytes` +
         (found.filledBy === undefined ? "" : `; the largest part is ${found.filledBy}`) +
         (found.isInSaga
-          ? ". Its open saga is not undone. Raise the limit and fork the run; to undo the saga, cancel the fork"
+          ? ". Its open saga is not undone. Raise the limit and fork the run; to undo the saga, pass cancelled: true"
           : ""),
     );
     this.workflowId = found.workflowId;

@@ -447,6 +447,8 @@ export interface ForkRunRequest {
   readonly keepSignals?: boolean | undefined;
   /** True makes the new run wait in the queue of its workflow. */
   readonly queued?: boolean | undefined;
+  /** The new run is cancelled from its start, and only cleans up. */
+  readonly cancelled?: boolean | undefined;
   /** "resume" forks failed and terminated children too. */
   readonly children?: "restart" | "resume" | undefined;
   /** "refuse" does not fork a child whose parent may have made up for its failure. */

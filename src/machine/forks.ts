@@ -42,6 +42,7 @@ import { readValue } from "../model/state/state-rows.ts";
 import type { MachineRun } from "./active-runs.ts";
 import { changeAttributes } from "./attributes.ts";
 import type { BatchChanges } from "./batch-changes.ts";
+import { handleCancel } from "./calls.ts";
 import { linkToSchedule } from "./children.ts";
 import type { CommandResult, StartResult } from "./effects.ts";
 import { awaitChild, keepSettled, markOpenSaga, takeOverAttempts } from "./operations.ts";
@@ -123,6 +124,16 @@ export function startFork(
   }
   noteFork({ ...source, owed, leftParked, unhandled }, run, changes);
   if (debtOf(source) !== null) changes.effects.push({ type: "debtChanged", runs: [source] });
+  if (command.isCancelled) {
+    const { workflowId, requestId } = command;
+    const call = {
+      workflowId,
+      runNumber: run.runNumber,
+      requestId,
+      reason: "it was forked to clean up",
+    };
+    handleCancel(run, entryOf({ type: "Cancel", ...call }, changes.machineTime), changes);
+  }
   return run;
 }
 

@@ -234,7 +234,7 @@ export function owedTexts(
     const scope = path.split("/").at(-3);
     const saga = scope === undefined ? "its graph" : `the saga ${operationName(scope).name}`;
     lines.push(
-      `Was cut off inside ${saga}, before it had completed or been undone. To continue it: raftwork fork ${name}. To undo it, cancel that fork. Or check the effects of its steps, then: raftwork dismiss ${name}`,
+      `Was cut off inside ${saga}, before it had completed or been undone. To continue it: raftwork fork ${name}. To undo it, add --cancelled. Or check the effects of its steps, then: raftwork dismiss ${name}`,
     );
   }
   const left = leftParked.flatMap((key) => (key.endsWith("/") ? [] : rowName(operationName(key))));

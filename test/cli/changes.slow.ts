@@ -224,6 +224,31 @@ test("describe names the command that retries an owed compensation, and dismiss 
   expect((await served.runtime.countNeedsLook()).all).toBe(0);
 });
 
+test("a child that was cut off outlasts its parent's dismissal, and a cancelled fork undoes it", async () => {
+  const { runtime } = served;
+  const log: string[] = [];
+  const child = runtime.registerWorkflow("child", 1, async (ctx) =>
+    ctx.saga("pay", async (saga) => {
+      await saga.step("charge", () => {}, { compensate: () => void log.push("refund") });
+      await saga.sleep("1d");
+    }),
+  );
+  const parent = runtime.registerWorkflow("parent", 1, async (ctx) => {
+    await ctx.startChild(child, undefined, { workflowId: "child" });
+    await ctx.waitForSignal("fail");
+    throw new Error("no stock");
+  });
+  const run = await runtime.startWorkflow(parent, undefined, { workflowId: "parent" });
+  const described = () => runtime.getRun("child").describe();
+  await expect.poll(described).toMatchObject({ historyLength: 2 });
+  await run.signal("fail");
+  await expect.poll(described).toMatchObject({ needsLook: "saga" });
+  expect(await shell.run("raftwork dismiss parent")).toBe("parent  dismissed\n");
+  await shell.run("raftwork fork child --cancelled");
+  await expect.poll(described).toMatchObject({ status: "cancelled", needsLook: null });
+  expect(log).toEqual(["refund"]);
+});
+
 test("promises are settled by name, and a dry run names what a fork would repeat", async () => {
   const run = await served.runtime.startWorkflow(offer, undefined, { workflowId: "o-1" });
   expect(await shell.run('raftwork resolve o-1 prize 12 2>&1; echo "exit $?"')).toMatch(

@@ -61,6 +61,7 @@ function fork({ run, choose, script }: Desk, options: object = {}) {
       { version: choose.number(2) },
       { input: script(), from: 0 },
       { keepSignals: false },
+      { cancelled: true },
       { queued: true },
       { queued: false, handledChild: "refuse" },
       { afterFailure: "keep" },

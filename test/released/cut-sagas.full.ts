@@ -28,12 +28,16 @@ test("every node lists a saga that is cut off under an upgraded leader", async (
       expect(leftParked).toEqual(["order#0/undo#0/"]);
     for (const nodeId of NODE_IDS)
       expect((await describe(id, nodeId)).leftParked).toEqual(leftParked);
+    const upgraded = cluster.nodesOf("current");
+    for (const nodeId of upgraded.length < NODE_IDS.length ? upgraded : []) {
+      const forked = cluster.call(nodeId, "run", id, "fork", { cancelled: true });
+      await expect(forked).rejects.toMatchObject({ code: "ERR_UPGRADE_IN_PROGRESS" });
+    }
   });
   for (const id of ids) {
     const { leftParked, needsLook } = await describe(id);
     expect(needsLook).toBe(leftParked === undefined ? null : "saga");
-    await call(id, "fork");
-    await call(id, "cancel");
+    await call(id, "fork", { cancelled: true });
     await expect.poll(async () => (await describe(id)).status, EVENTUALLY).toBe("cancelled");
     expect(await cluster.effectsOf(id)).toEqual(["charge", "refund"]);
   }

@@ -78,6 +78,52 @@ describeModes(CALL_MODES, (mode, test) => {
     expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
   });
 
+  const RESTS: Record<string, (saga: Context, ship: () => void) => Promise<unknown>> = {
+    "is retried": (saga, ship) => saga.step("ship", ship, { retry: { initialInterval: "1h" } }),
+    "is overdue": (saga, ship) => saga.sleep("1h").then(() => saga.step("ship", ship)),
+    "is in a child": (saga) => saga.runChild("parcel"),
+  };
+  for (const [name, rest] of Object.entries(RESTS)) {
+    test(`a fork that starts cancelled undoes the saga without a shipment that ${name}`, async () => {
+      const log: string[] = [];
+      let isOpen = false;
+      const ship = (): void => {
+        if (!isOpen) throw new Error("no carrier");
+        log.push("ship");
+      };
+      const parcel = defineWorkflow({ name: "parcel", version: 1 }, async (ctx) =>
+        RESTS["is retried"]?.(ctx, ship),
+      );
+      const order = orderWith(log, (saga) => rest(saga, ship));
+      await using runtime = await openIn(mode, [order, parcel]);
+      const run = await runtime.startWorkflow(order, undefined, { runTimeout: "1m" });
+      await runtime.sleep("1d");
+      isOpen = true;
+      await expect(run.fork({ cancelled: true, queued: true })).rejects.toThrow("fork.queued");
+      const fork = await run.fork({ cancelled: true, children: "resume" });
+      await runtime.sleep("1d");
+      expect([...new Set(log)]).toEqual(["charge", "refund"]);
+      expect(await fork.describe()).toMatchObject({ status: "cancelled" });
+      expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+    });
+  }
+
+  test("a compensation may return what cannot be stored, because nothing reads it", async () => {
+    const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) =>
+      ctx.saga("order", async (saga) => {
+        saga.addCompensation("release", (): never => new Response("ok") as never);
+        await saga.step("charge", () => {}, { compensate: () => "x".repeat(2 ** 20) as never });
+        await saga.sleep("1d");
+      }),
+    );
+    await using runtime = await openIn(mode, [order]);
+    const run = await runtime.startWorkflow(order);
+    await runtime.sleep("1m");
+    await run.cancel();
+    await runtime.sleep("1m");
+    expect(await run.describe()).toMatchObject({ status: "cancelled", needsLook: null });
+  });
+
   for (const undo of ["compensate", "addCompensation"]) {
     test(`a charge that starts as its parent fails is reported (${undo})`, async () => {
       const charged = new Set<string>();
@@ -111,7 +157,7 @@ describeModes(CALL_MODES, (mode, test) => {
     });
     await using runtime = await openIn(mode, [order], { historyEventsMax: 20 });
     const run = await runtime.startWorkflow(order, undefined, { workflowId: "a" });
-    await expect(run.waitForCompletion()).rejects.toThrow("cancel the fork");
+    await expect(run.waitForCompletion()).rejects.toThrow("cancelled: true");
     expect(await run.describe()).toMatchObject({ ...CUT, needsLook: "failed" });
     await runtime.startWorkflow(order, undefined, { workflowId: "a", ifClosed: "startNew" });
     expect(await runtime.getRun("a", { runNumber: 1 }).describe()).toMatchObject(CUT);

@@ -91,6 +91,8 @@ export const LEVELS = {
   rules5: 7,
   /** `RunComplete.unused`, for which a run needs attention. */
   unusedSignals: 7,
+  /** `RunFork.isCancelled`. */
+  cancelledForks: 7,
   /** A Retire may name the requests of any queue. Older members stop if its name and their prefix are longer than a workflow id. */
   longRequestNames: 7,
   /** `isCorrected` of a continuation, a fork or an adoption (machine/corrections.ts). */

@@ -175,7 +175,7 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [5, LEVELS.stepStarts],
     ]),
   ],
-  // RunFork: place, open_children, inherits, relatives, is_corrected.
+  // RunFork: place, open_children, inherits, relatives, is_corrected, is_cancelled.
   [
     34,
     new Map([
@@ -184,6 +184,7 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [5, 4],
       [6, 5],
       [7, LEVELS.corrections],
+      [8, LEVELS.cancelledForks],
     ]),
   ],
   // ChildAdopt: resumes, fork, is_corrected.

@@ -95,6 +95,7 @@ export const forkBody: v.GenericSchema<unknown, ForkRunRequest> = v.strictObject
   input: v.optional(value),
   keepSignals: v.optional(v.boolean()),
   queued: v.optional(v.boolean()),
+  cancelled: v.optional(v.boolean()),
   children: childrenChoice,
   handledChild: v.optional(v.picklist(["fork", "refuse"])),
   afterFailure,

@@ -7,6 +7,7 @@
  */
 import type { PendingOperation } from "../../machine/effects.ts";
 import type { Command, StepAttemptStarted } from "../../model/commands/command.ts";
+import type { Operation } from "../execution/operation.ts";
 import type { ProposalOutcome } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { refOf, type Task } from "./task.ts";
@@ -33,10 +34,24 @@ export function hasStarted(
   // A start is recorded before the function is called, so its leader may have died in between.
   if (progress?.startedAttempt) return "maybe";
   if (work.type === "step" && work.settings.isAtMostOnce) return work.mayHaveRun ? "maybe" : "no";
+  // A fork takes over a retry's row without its start, and lists the step instead. That matters only if no retry follows anyway.
+  if (operation.scope.saga && wasCutOff(slot, operation)) {
+    const isListed = operation.stoppedBy !== null && slot.run.leftParked?.includes(operation.key);
+    if (known === undefined || isListed) return "maybe";
+  }
   // Any remaining row is a retry delay or a not-started note, so nothing is in flight. Without a row, an earlier leader may have started
   // the first attempt unrecorded.
   if (known !== undefined || !slot.progress.mayHaveDispatched(operation)) return "no";
   return slot.executor?.call.fork?.neverStarted.has(operation.key) ? "no" : "maybe";
+}
+
+/**
+ * True in a fork for a step of a saga that may have been running, under the same idempotency key, when the source was cut off. A saga
+ * without a row had started nothing to undo.
+ */
+export function wasCutOff({ run }: RunSlot, { work, scope }: Operation): boolean {
+  if (work.type !== "step" || !work.mayHaveRun || !work.inSaga || !work.keyRunId) return false;
+  return scope.saga !== null && run.pending(scope.saga.outermost.rowKey) !== undefined;
 }
 
 /** Details of the heartbeat that marks a step as not started. */

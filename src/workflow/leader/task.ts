@@ -148,6 +148,9 @@ export function stepOutcome(operation: Operation, value: unknown, limitBytes: nu
     if (checked.lacksType !== true) operation.prepare(checked);
     return { type: "value", payload: checked.payload };
   } catch (error) {
+    // Nothing reads the result of a compensation.
+    const isUnread = operation.work.type === "step" && operation.work.undoes !== undefined;
+    if (isUnread && value !== undefined) return stepOutcome(operation, undefined, limitBytes);
     return { type: "failure", failure: failureOf(error) };
   }
 }

@@ -440,6 +440,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
         start,
         forkedFrom,
         kept: ranges,
+        isCancelled: fc.constant(true as const),
         place,
         openChildren: fc.array(key, { minLength: 1, maxLength: 2 }),
         relatives: fc.array(fc.record({ workflowId: ref.workflowId, runNumber: anyNumber }), {

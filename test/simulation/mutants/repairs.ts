@@ -22,6 +22,15 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     replacement: ";",
     test: cut("a charge that starts as its parent fails is reported ($undo)"),
   }),
+  mutant("cut sagas: a fork forgets a running step", "a cancelled fork keeps the charge", {
+    file: "src/workflow/leader/step-start.ts",
+    original: "known === undefined || isListed",
+    replacement: "isListed",
+    test: {
+      file: "test/scenarios/undoing-cut-sagas",
+      name: "is refunded by a fork that starts cancelled",
+    },
+  }),
   mutant("cut sagas: a refused result is not listed", "a charge is neither refunded nor reported", {
     file: PARKING,
     original: "LEVELS.leftSagas) return true;",

@@ -1,0 +1,145 @@
+/**
+ * Goal: cancelling the fork of a saga that was cut off leaves no charge standing in silence, and charges no order that had not begun.
+ * Method: one node on virtual time. A charge takes effect and never answers; then each way to cut, and each moment of the fork's cancel.
+ */
+import { defineGraph, defineQueue, defineWorkflow } from "raftwork";
+import { TestRuntime } from "raftwork/testing";
+import { describe, expect, onTestFinished, test } from "vitest";
+
+const orders = defineQueue({ name: "orders", concurrency: 10 });
+const bank = defineQueue({ name: "bank", rate: { limit: 1, per: "10s" } });
+
+/** `repeat` is what a charge does when its idempotency key is used again. */
+async function open({ isFirst, queue, repeat }) {
+  const charged = new Set();
+  const calls = [];
+  const charge = (step) => {
+    calls.push(step.workflowId);
+    if (charged.has(step.idempotencyKey)) return repeat?.(step) ?? step.idempotencyKey;
+    charged.add(step.idempotencyKey);
+    return new Promise(() => {});
+  };
+  const order = defineWorkflow({ name: "order", version: 1, queue: orders }, async (ctx) => {
+    await ctx.step("check", () => {});
+    await ctx.saga("order", async (saga) => {
+      if (!isFirst) await saga.step("reserve", () => {}, { compensate() {} });
+      await saga.step("charge", charge, { queue, compensate: (key) => void charged.delete(key) });
+      await saga.sleep("1d");
+    });
+  });
+  const runtime = await TestRuntime.open({ workflows: [order], stepGrace: 0 });
+  onTestFinished(() => runtime.close());
+  const start = async (workflowId) => {
+    const run = await runtime.startWorkflow(order, undefined, { workflowId });
+    await runtime.sleep("1s");
+    return run;
+  };
+  return { runtime, charged, calls, start };
+}
+
+describe.each([true, false])("a charge in flight at the cut (first step: %s)", (isFirst) => {
+  test.each([
+    ["at once", {}],
+    ["while the step waits in its queue", { queue: bank, waits: true }],
+    [
+      "while the step waits in its queue, after a crash",
+      { queue: bank, waits: true, crashes: true },
+    ],
+    ["while it waits in its own queue", { queued: true, waits: true }],
+    ["by the cancel that its source had got", { isCancelled: true }],
+    ["after an earlier fork was cut too", { queue: bank, forksTwice: true, waits: true }],
+  ])("is refunded if the fork is cancelled %s", async (_, how) => {
+    const { runtime, charged, start } = await open({ isFirst, queue: how.queue });
+    let run = await start("a");
+    if (how.isCancelled) await run.cancel();
+    await run.terminate();
+    if (how.forksTwice) await (run = await run.fork()).terminate();
+    if (how.queued) await runtime.getQueue("orders").pause();
+    const fork = await run.fork({ queued: how.queued });
+    if (how.waits) await runtime.sleep("1s");
+    if (how.crashes) await runtime.restart();
+    if (!how.isCancelled) await fork.cancel();
+    await runtime.sleep("10m");
+    expect([...charged]).toEqual([]);
+    expect(await fork.describe()).toMatchObject({ status: "cancelled" });
+    expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+  });
+
+  test("is refunded by a fork that starts cancelled", async () => {
+    const { runtime, charged, start } = await open({ isFirst });
+    const run = await start("a");
+    await run.terminate();
+    await run.fork({ cancelled: true });
+    await runtime.sleep("10m");
+    expect([...charged]).toEqual([]);
+    expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+  });
+
+  test("is listed if the cancel aborts its repeat", async () => {
+    const repeat = ({ signal }) =>
+      new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+    const { runtime, start } = await open({ isFirst, repeat });
+    const run = await start("a");
+    await run.terminate();
+    const fork = await run.fork();
+    await runtime.sleep("1s");
+    await fork.cancel();
+    await runtime.sleep("10m");
+    expect((await fork.describe()).leftParked).toEqual(["order#0/step:charge#0"]);
+  });
+});
+
+test("an order that only waited at the cut is not charged when its fork is cancelled", async () => {
+  const { runtime, calls, start } = await open({ isFirst: true, queue: bank });
+  await start("a");
+  const run = await start("b");
+  await run.terminate();
+  await (await run.fork()).cancel();
+  await runtime.sleep("10m");
+  expect(calls).toEqual(["a"]);
+  expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+});
+
+describe.each([
+  ["a saga's first call", 1, false],
+  ["the retry of a saga's first call", 2, false],
+  ["a graph's first node", 1, true],
+])("%s is in flight at the cut", (_, attempt, isGraph) => {
+  async function cut() {
+    const log = [];
+    let attempts = 0;
+    const execute = () => {
+      if ((attempts += 1) < attempt) throw new Error("busy");
+      return log.push("charge") === 1 ? new Promise(() => {}) : {};
+    };
+    const compensate = () => void log.push("refund");
+    const named = { name: "order", version: 1, queue: orders };
+    const order = isGraph
+      ? defineGraph({ ...named, start: "charge", nodes: { charge: { execute, compensate } } })
+      : defineWorkflow(named, async (ctx) =>
+          ctx.saga("order", (saga) => saga.step("charge", execute, { compensate })),
+        );
+    const runtime = await TestRuntime.open({ workflows: [order], stepGrace: 0 });
+    onTestFinished(() => runtime.close());
+    const run = await runtime.startWorkflow(order, { initialState: {} });
+    await runtime.sleep("1m");
+    await run.terminate();
+    await runtime.getQueue("orders").pause();
+    return { runtime, run, log };
+  }
+
+  test("a fork that is cancelled in its queue refunds it or lists it", async () => {
+    const { runtime, run, log } = await cut();
+    await (await run.fork({ queued: true })).cancel();
+    await runtime.sleep("10m");
+    expect(await runtime.countNeedsLook()).toMatchObject({ all: log.includes("refund") ? 0 : 1 });
+  });
+
+  test("a fork that starts cancelled refunds it", async () => {
+    const { runtime, run, log } = await cut();
+    await run.fork({ cancelled: true });
+    await runtime.sleep("10m");
+    expect(log).toEqual(["charge", "charge", "refund"]);
+    expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+  });
+});
