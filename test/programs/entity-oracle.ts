@@ -181,7 +181,7 @@ class EntityOracle {
       if (isOverlooked(run, id) && !foundNoHandler())
         ledger.violated("an unhandled message needs attention", `${id} in ${runName(run)}`);
       checkFree(holders.some((one) => sent.wasSentWithStart && indexIn(one, id) === 1));
-    } else if (!foundNoHandler()) {
+    } else if (!foundNoHandler() && !(run.status === "continuedAsNew" && isListed(run, id))) {
       const isLate = run.status === "completed" && isAfterFinish(run, id);
       if (!this.#excuses("a message came after the function's return", isLate))
         ledger.violated("an accepted message is handled", where);

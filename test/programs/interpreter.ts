@@ -466,6 +466,7 @@ export class Interpreter {
       this.#world.ledger.overtakenMarkers.add(ctx.workflowId);
     // Nothing that the old code did after this point is in the history.
     if (isNew) frame.notes.past.clear();
+    frame.notes.hasNewBranch ||= isNew;
     const path = `${frame.path}/${name}.${isNew ? "new" : "old"}`;
     await this.#sequence(isNew ? block.body : block.old, { ...frame, path });
   }

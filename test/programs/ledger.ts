@@ -96,6 +96,8 @@ export interface RunNotes {
   readonly past: Map<string, string>;
   /** The history has the outcome of a step that the old code called after the place of the marker. */
   isPastMarker: boolean;
+  /** Some node has taken the new branch of a marker. */
+  hasNewBranch: boolean;
   hasTakenVotes: boolean;
   hasFailedHandler: boolean;
   hasUncaughtUndoFailure: boolean;
@@ -187,6 +189,7 @@ export function emptyNotes(): RunNotes {
     handled: new Set(),
     past: new Map(),
     isPastMarker: false,
+    hasNewBranch: false,
     hasTakenVotes: false,
     hasFailedHandler: false,
     hasUncaughtUndoFailure: false,

@@ -90,6 +90,9 @@ const CHECKS: Readonly<Record<string, Check>> = {
       for (const run of facts.forksOf(undoing)) {
         const relies = run === undoing || facts.receipt(run, site.path) === idempotencyKey;
         if (!relies || !facts.hasCompleted(run, site.sagas)) continue;
+        // A follower with new code guesses markers, and its notes stay if the run fails before it has replayed again.
+        const endsWithUndo = run.status === "failed" && run.history.at(-2)?.key?.includes("/undo#");
+        if (run === undoing && endsWithUndo && facts.ledger.notesOf(run).hasNewBranch) continue;
         yield `${runName(run)} completed without ${site.path}`;
       }
     }
@@ -428,10 +431,10 @@ class Facts {
     );
   }
 
-  hasCrashAfter({ startedAt, startedAtMs, site }: Attempt): boolean {
-    // The assignment may have been on its way to the follower when the leader died.
+  hasCrashAfter({ startedAt, startedAtMs }: Attempt): boolean {
+    // The assignment may have been on its way to a follower when the leader died.
     const isJustBefore = (atMs: number): boolean => startedAtMs <= atMs + 1;
-    if (site.work.onFollower && this.ledger.leaderCrashesAtMs.some(isJustBefore)) return true;
+    if (this.ledger.leaderCrashesAtMs.some(isJustBefore)) return true;
     return this.ledger.crashes.some((at) => at > startedAt);
   }
 
