@@ -291,7 +291,9 @@ export class RunHandle {
     const workflow = { name, version: checked.version ?? version };
     const input = await this.#dependencies.again(workflow, checked.input, bounds);
     const { from = null, workflowId = null, version: workflowVersion = null } = checked;
-    const { keepSignals = true, queued = false, children, handledChild, afterFailure } = checked;
+    const { keepSignals = true, queued = false, cancelled, handledChild, afterFailure } = checked;
+    // A cancelled fork runs no child. With "resume" it gets their cancellation, and not their termination, which would fail it.
+    const { children = cancelled ? "resume" : undefined } = checked;
     const request = {
       from,
       workflowId,
@@ -299,7 +301,7 @@ export class RunHandle {
       input,
       keepSignals,
       queued,
-      cancelled: checked.cancelled,
+      cancelled,
       children,
       handledChild,
       afterFailure,

@@ -476,7 +476,11 @@ export interface ForkOptions extends CallOptions {
    * @defaultValue false: a fork from the middle of a run resumes at once
    */
   queued?: boolean | undefined;
-  /** Whether the new run is cancelled from its start, so that it only cleans up. This undoes a saga that was cut off. @defaultValue false */
+  /**
+   * Whether the new run is cancelled from its start, so that it only cleans up and undoes its sagas. For a run that was terminated, timed
+   * out or filled its history.
+   * @defaultValue false
+   */
   cancelled?: boolean | undefined;
   /**
    * `"resume"` forks the failed and terminated children too, and theirs, so that their completed steps do not run again.
@@ -529,9 +533,23 @@ export function forkOptions(options: ForkOptions | undefined): ForkOptions {
   checkFlag("fork.keepSignals", keepSignals);
   checkFlag("fork.queued", queued);
   checkFlag("fork.cancelled", checked.cancelled);
-  if (checked.cancelled && queued) {
-    const expected = "false with `cancelled`, because a clean-up waits in no queue";
-    throw new InvalidArgumentError({ field: "fork.queued", expected, found: "true" });
+  if (checked.cancelled) {
+    const others = {
+      from,
+      workflowId,
+      input: checked.input,
+      queued: queued || undefined,
+      keepSignals: keepSignals && undefined,
+    };
+    for (const [name, value] of Object.entries(others)) {
+      if (value === undefined) continue;
+      const expected = "its default with `cancelled`, which cleans up at once where the run ended";
+      throw new InvalidArgumentError({
+        field: `fork.${name}`,
+        expected,
+        found: describeValue(value),
+      });
+    }
   }
   oneOf("fork.handledChild", checked.handledChild, ["fork", "refuse"]);
   oneOf("fork.children", checked.children, ["restart", "resume"]);

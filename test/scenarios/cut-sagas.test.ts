@@ -99,8 +99,7 @@ describeModes(CALL_MODES, (mode, test) => {
       const run = await runtime.startWorkflow(order, undefined, { runTimeout: "1m" });
       await runtime.sleep("1d");
       isOpen = true;
-      await expect(run.fork({ cancelled: true, queued: true })).rejects.toThrow("fork.queued");
-      const fork = await run.fork({ cancelled: true, children: "resume" });
+      const fork = await run.fork({ cancelled: true });
       await runtime.sleep("1d");
       expect([...new Set(log)]).toEqual(["charge", "refund"]);
       expect(await fork.describe()).toMatchObject({ status: "cancelled" });

@@ -2,9 +2,10 @@
  * Goal: cancelling the fork of a saga that was cut off leaves no charge standing in silence, and charges no order that had not begun.
  * Method: one node on virtual time. A charge takes effect and never answers; then each way to cut, and each moment of the fork's cancel.
  */
-import { defineGraph, defineQueue, defineWorkflow } from "raftwork";
+import { defineGraph, defineQueue, defineWorkflow, WorkflowRuntime } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
 
 const orders = defineQueue({ name: "orders", concurrency: 10 });
 const bank = defineQueue({ name: "bank", rate: { limit: 1, per: "10s" } });
@@ -143,3 +144,60 @@ describe.each([
     expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
   });
 });
+
+test("a graph lists a shipment that was in flight at the cut when it is undone", async () => {
+  const charge = { execute: (ctx) => ({ nextNodes: [ctx.next("ship")] }), compensate() {} };
+  const nodes = { charge, ship: () => new Promise(() => {}) };
+  const graph = defineGraph({ name: "order", version: 1, start: "charge", nodes });
+  await using runtime = await TestRuntime.open({ workflows: [graph], stepGrace: 0 });
+  const run = await runtime.startWorkflow(graph, { initialState: {} }, { runTimeout: "1m" });
+  await runtime.sleep("2m");
+  const fork = await run.fork({ cancelled: true });
+  await runtime.sleep("2m");
+  expect((await fork.describe()).leftParked).toEqual([expect.stringContaining("ship")]);
+});
+
+test("a cancelled fork is refused where it could repeat a clean-up, or hide a failure", async () => {
+  const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) => {
+    await ctx.waitForSignal("fail");
+    throw new Error("a bug");
+  });
+  await using runtime = await TestRuntime.open({ workflows: [order] });
+  for (const end of ["signal", "cancel"]) {
+    const run = await runtime.startWorkflow(order);
+    await (end === "cancel" ? run.cancel() : run.signal("fail"));
+    await runtime.sleep("1s");
+    await expect(run.fork({ cancelled: true })).rejects.toMatchObject({ code: "ERR_FORK_REFUSED" });
+  }
+  const run = await runtime.startWorkflow(order);
+  await run.terminate();
+  const others = { from: 0, workflowId: "copy", input: 1, queued: true, keepSignals: false };
+  for (const [name, value] of Object.entries(others))
+    await expect(run.fork({ cancelled: true, [name]: value })).rejects.toThrow(`fork.${name}`);
+});
+
+test.each([true, false])(
+  "a history that fills during the undo refunds each charge once (cancelled: %s)",
+  async (cancelled) => {
+    const [charges, refunds] = [new Set(), new Set()];
+    const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) =>
+      ctx.saga("order", async (saga) => {
+        const compensate = (_, step) => void refunds.add(step.idempotencyKey);
+        for (let at = 0; at < 20; at += 1)
+          await saga.step("charge", (step) => void charges.add(step.idempotencyKey), {
+            compensate,
+          });
+        throw new Error("no carrier");
+      }),
+    );
+    const options = { dataDir: temporaryDirectory(), workflows: [order], logLevel: "silent" };
+    const small = await WorkflowRuntime.open({ ...options, historyEventsMax: 30 });
+    await expect(small.runWorkflow(order, null, { workflowId: "a" })).rejects.toThrow("history");
+    await small.close();
+    await using runtime = await WorkflowRuntime.open(options);
+    const fork = await runtime.getRun("a").fork({ cancelled });
+    await expect(fork.waitForCompletion()).rejects.toThrow("no carrier");
+    expect([charges.size, refunds.size]).toEqual([20, 20]);
+    expect(await runtime.countNeedsLook()).toMatchObject({ saga: 0 });
+  },
+);

@@ -49,8 +49,10 @@ export function hasStarted(
  * True in a fork for a step of a saga that may have been running, under the same idempotency key, when the source was cut off. A saga
  * without a row had started nothing to undo.
  */
-export function wasCutOff({ run }: RunSlot, { work, scope }: Operation): boolean {
-  if (work.type !== "step" || !work.mayHaveRun || !work.inSaga || !work.keyRunId) return false;
+export function wasCutOff({ run }: RunSlot, operation: Operation): boolean {
+  const { work, scope } = operation;
+  if (work.type !== "step" || !work.mayHaveRun || !work.keyRunId) return false;
+  if (work.undoes !== undefined || !operation.outlivesCancel) return false;
   return scope.saga !== null && run.pending(scope.saga.outermost.rowKey) !== undefined;
 }
 
