@@ -1,6 +1,6 @@
 /** Goal: a run that ends without acting on a signal says so, and a healthy one raises no alarm. Method: one node, on virtual time. */
 import { defineWorkflow } from "raftwork";
-import { TestRuntime } from "raftwork/testing";
+import { TestCluster, TestRuntime } from "raftwork/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { recordingLogger } from "../support/recording-logger.ts";
 import { range } from "../support/suite.ts";
@@ -309,3 +309,74 @@ test("a cancelled run lists the signals with start that it accepts during a long
   const { needsLook, unhandledMessages } = await ended(run);
   expect([needsLook, unhandledMessages.length]).toEqual(["messages", 3]);
 });
+
+test("a repeat reaches the next run at whichever moment it meets the end", async () => {
+  const booked = [];
+  const account = defineWorkflow({ name: "account", version: 1 }, async (ctx) => {
+    await ctx.waitForSignal("pay");
+    await ctx.sleep("2s");
+    await ctx.step("book", () => void booked.push(ctx.workflowId));
+  });
+  await using cluster = await TestCluster.open({ workflows: [account] });
+  const signal = { name: "pay", signalId: "1" };
+  for (const delayMs of [0, 1, 2, 3]) {
+    for (const end of ["cancel", "terminate"]) {
+      const workflowId = `${end} ${delayMs}`;
+      const pay = () => cluster.startWorkflow(account, null, { workflowId, signal });
+      const run = await cluster.startWorkflow(account, null, { workflowId });
+      await pay();
+      const ended = run[end]();
+      if (end === "cancel") await ended;
+      await Promise.all([ended, cluster.sleep(delayMs).then(pay)]);
+      await cluster.sleep("3s");
+      expect(booked.splice(0)).toEqual([workflowId]);
+    }
+  }
+});
+
+test.each([
+  ["a cancel ends its handler", (ctx) => ctx.onSignal("page", indexLater), true, 2],
+  ["its loop is left behind", (ctx) => void besidePolling(ctx), false, 1],
+  ["its handler finishes", (ctx) => ctx.onSignal("page", indexLater), false, 0],
+  ["its handler only counts", (ctx) => ctx.onSignal("page", () => {}), true, 0],
+])(
+  "a run that continues as new books or lists a signal if %s",
+  async (_, receive, cancels, listed) => {
+    const { runtime, send, ended } = await open(async (ctx) => {
+      receive(ctx);
+      await ctx.waitForSignal("renew");
+      await ctx.continueAsNew();
+    });
+    const run = await send("a");
+    await runtime.sleep("2m");
+    await send("b");
+    await run.signal("renew");
+    await send("c");
+    if (cancels) await run.cancel();
+    const first = runtime.getRun("docs", { runNumber: 1 });
+    expect((await ended(first)).unhandledMessages).toHaveLength(listed);
+    const all = Math.sign(listed);
+    await runtime.restart();
+    expect(await runtime.countNeedsLook()).toMatchObject({ all });
+    if (all > 0) await first.dismiss();
+    expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+  },
+);
+
+test.each(["cancel", "continue"])(
+  "a loop that skips some signals and races an idle timer needs no attention (%s)",
+  async (end) => {
+    const { runtime, send } = await open(async (ctx) => {
+      for (;;) {
+        const page = await Promise.race([ctx.waitForSignal("page"), ctx.sleep("1d")]);
+        if (page === "continue") await ctx.continueAsNew();
+        if (page % 2 === 1) await ctx.step("index", () => {});
+      }
+    });
+    await Promise.all(range(6).map((page) => send(page)));
+    for (const page of [7, 8]) await send(page).then(() => runtime.sleep("1s"));
+    await (end === "cancel" ? runtime.getRun("docs").cancel() : send(end));
+    await runtime.sleep("1m");
+    expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+  },
+);

@@ -89,7 +89,7 @@ export const LEVELS = {
 
   /** Replay rules 5. */
   rules5: 7,
-  /** `RunComplete.unused`, for which a run needs attention. */
+  /** `RunComplete.unused` and `RunContinueAsNew.unfinished`, for which a run needs attention. */
   unusedSignals: 7,
   /** `RunFork.isCancelled`. */
   cancelledForks: 7,

@@ -128,12 +128,13 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [7, 4],
     ]),
   ],
-  // RunContinueAsNew: owed, is_corrected.
+  // RunContinueAsNew: owed, is_corrected, unfinished.
   [
     22,
     new Map([
       [6, LEVELS.leftSagas],
       [7, LEVELS.corrections],
+      [8, LEVELS.unusedSignals],
     ]),
   ],
   // Retire: held, kept, retention.

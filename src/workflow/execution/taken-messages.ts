@@ -36,6 +36,8 @@ export interface Taken extends Message {
   handler: "none" | "running" | "returned" | "cancelled";
   /** Number of its unfinished calls. */
   calls: number;
+  /** True once it has led to the wait for another signal. A timer beside that wait is no part of its work. */
+  hasMovedOn?: true;
 }
 
 /** An operation that is pending, or that the run's end has cut off. */
@@ -55,6 +57,8 @@ interface Call {
 interface Unfinished {
   readonly working: Set<Taken | null>;
   readonly sleeping: Set<Taken | null>;
+  /** In a sleep, or in a condition with a timeout. */
+  readonly delayed: Set<Taken | null>;
   /** Whether anything but sleeps and waits was pending: anywhere, and outside of handlers. */
   hasWork: boolean;
   isBusy: boolean;
@@ -70,6 +74,8 @@ interface Range extends Pick<EventPosition, "behind"> {
 }
 
 const SLEEP = /(?:^|\/)sleep#\d+$/;
+const SIGNAL_WAIT = /(?:^|\/)signal:[^/]*$/;
+const DELAY = /(?:^|\/)(?:sleep|condition)#\d+$/;
 /** Keeps a verdict within one command. Beyond it the last range grows, so handled messages may be listed as unknown. */
 const USED_RANGES_MAX = 10_000;
 
@@ -177,6 +183,7 @@ export class TakenMessages {
     if (isRefused && !isCleanUp) return;
     if (handler !== null) handler.calls += 1;
     if (cause !== null) cause.calls += 1;
+    if (cause !== null && SIGNAL_WAIT.test(key)) cause.hasMovedOn = true;
     this.#calls.set(operation, {
       handler,
       cause,
@@ -266,15 +273,14 @@ export class TakenMessages {
       // A handler without a call of its own waits for other work, as behind a mutex.
       const isNext = isHandling && message.calls === 0 && left.hasWork;
       const isSleeping = message !== undefined && left.sleeping.has(message);
-      // It was on its way to its work, and a repeat would be dropped. A sleep after a wait shows that only if others took that way.
-      const isMidway =
-        message?.keepId && (isHandling || (isSleeping && this.#namesWithWork.get(message.name)));
+      const isMidway = message !== undefined && this.#isMidway(message, left, status);
       if (isNext || isMidway || status === "failed" || (status === "timedOut" && isInterrupted))
         return [range, mayBeUsed ? "unknown" : "unhandled"];
       const isCutOff = isInterrupted || isSleeping;
       // The signal of the start cannot be repeated, and to cancel its run in a sleep is no reason for attention.
       const isFinal = range.through === 1 && call.isStartedBySignal;
-      const isFreed = isCutOff && !mayBeUsed && !isFinal && status !== "timedOut";
+      const wasStopped = status !== "timedOut" && status !== "continuedAsNew";
+      const isFreed = isCutOff && !mayBeUsed && !isFinal && wasStopped;
       return [range, isFreed ? "unhandled" : "inMemory"];
     };
     for (const message of this.#open) {
@@ -291,6 +297,15 @@ export class TakenMessages {
     for (const range of this.#used) yield fateOf(range, true);
     for (const range of this.#unused)
       yield fateOf(range, range.from <= copiedThrough || left.readAt === Infinity);
+  }
+
+  /** True if a signal was on its way to its work, and its repeat would be dropped. */
+  #isMidway(message: Taken, { delayed }: Unfinished, status: RunStatusName): boolean {
+    if (!message.keepId) return false;
+    if (message.handler !== "none") return isInHandler(message);
+    if (!delayed.has(message) || message.hasMovedOn) return false;
+    // An order may well be cancelled between its approval and its shipment. In a series of signals, each needs its work.
+    return status === "continuedAsNew" || this.#namesWithWork.get(message.name) === true;
   }
 
   get #isEnding(): boolean {
@@ -315,6 +330,7 @@ export class TakenMessages {
     const left: Unfinished = {
       working: new Set(),
       sleeping: new Set(),
+      delayed: new Set(),
       hasWork: false,
       isBusy: false,
       readAt: this.#readAt,
@@ -329,6 +345,7 @@ export class TakenMessages {
         left.doubtedThrough = Math.max(left.doubtedThrough, turn);
       if (isWaiting && !isMarker) {
         if (SLEEP.test(key)) left.sleeping.add(call.handler).add(call.cause);
+        if (DELAY.test(key)) left.delayed.add(call.cause);
         continue;
       }
       left.hasWork = true;

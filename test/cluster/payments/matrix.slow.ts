@@ -137,7 +137,8 @@ async function fork(run, trouble) {
 /** Returns the payments that the runs of a workflow id show to an operator. */
 async function listedIn(runtime, workflowId) {
   const listed = [];
-  for (const runNumber of [1, 2]) {
+  const newest = await runtime.getRun(workflowId).describe();
+  for (let runNumber = 1; runNumber < newest.runNumber; runNumber += 1) {
     const run = runtime.getRun(workflowId, { runNumber });
     const { needsLook, unhandledMessages = [] } = await run.describe();
     if (needsLook === null) continue;
@@ -154,11 +155,15 @@ function isOnlyInMemory({ receiver, ending }, { call, point }, trouble) {
   return receiver === "a list" || (point === "receipt" && ["sleep", "timeout"].includes(call));
 }
 
-const CELLS = Object.keys(RECEIVERS).flatMap((receiver) =>
-  Object.keys(ENDINGS).flatMap((ending) =>
-    Object.keys(MOMENTS).map((moment) => ({ receiver, ending, moment })),
-  ),
-);
+const CELLS = Object.keys(RECEIVERS)
+  .flatMap(
+    (receiver) =>
+      Object.keys(ENDINGS).flatMap((ending) =>
+        Object.keys(MOMENTS).map((moment) => ({ receiver, ending, moment })),
+      ),
+    // A run that continues as new must pass on its own list.
+  )
+  .filter(({ receiver, ending }) => receiver !== "a list" || !ending.includes("continues"));
 const SIGNALLED = CELLS.filter(({ receiver }) => !receiver.includes("update"));
 const FORKABLE = CELLS.filter(({ ending }) => !/replaced|returns/.test(ending));
 

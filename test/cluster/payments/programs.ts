@@ -54,6 +54,7 @@ export const ENDINGS = {
   cancelled: (run) => run.cancel(),
   "cancelled with a clean-up": (run) => run.cancel(),
   "cancelled and returns": (run) => run.cancel(),
+  "cancelled as it continues": (run) => run.signal("renew").then(() => run.cancel()),
   terminated: (run) => run.terminate(),
   replaced: (run, restart) => restart(run),
   "timed out": async () => {},
@@ -76,7 +77,8 @@ export function program({ receiver, ending, call, point, book, options }) {
     try {
       if (point === "start") await HARMLESS[call](ctx, status);
       const received = RECEIVERS[receiver](ctx, pay);
-      await Promise.all([received, ctx.waitForSignal("fail").then(() => fail(ctx))]);
+      const renewed = ctx.waitForSignal("renew").then(() => ctx.continueAsNew());
+      await Promise.all([received, renewed, ctx.waitForSignal("fail").then(() => fail(ctx))]);
     } catch (error) {
       if (ending === "cancelled with a clean-up")
         await ctx.scope("end", (end) => end.step("notify", () => {}), { shield: true });

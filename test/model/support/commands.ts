@@ -455,13 +455,17 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
       const begins = { ...first, forkedFrom: origin };
       return { type: "RunFork", workflowId, requestId, start: begins, ...rest };
     }),
-  fc.record<RunContinueAsNew>({
-    type: fc.constant("RunContinueAsNew" as const),
-    ...ref,
-    consumedThrough: anyNumber,
-    kept: ranges,
-    start,
-  }),
+  fc.record<RunContinueAsNew>(
+    {
+      type: fc.constant("RunContinueAsNew" as const),
+      ...ref,
+      consumedThrough: anyNumber,
+      kept: ranges,
+      start,
+      unfinished: ranges.filter(({ length }) => length > 0),
+    },
+    { requiredKeys: ["type", "workflowId", "runId", "consumedThrough", "kept", "start"] },
+  ),
   fc.record<AttributesSet>({
     type: fc.constant("AttributesSet" as const),
     ...ref,
