@@ -380,3 +380,41 @@ test.each(["cancel", "continue"])(
     expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
   },
 );
+
+/** Each returns a function that resolves after the next signal. `note` is called for that signal. */
+const NEXT = {
+  "a wait": (ctx, note) => () => ctx.waitForSignal("page").then(() => void note(ctx)),
+  "a handler": (ctx, note, count = 0) => {
+    ctx.onSignal("page", (own) => void ((count += 1) && note(own)));
+    return (seen = count) => ctx.condition(() => count > seen);
+  },
+};
+
+test.each(Object.keys(NEXT))(
+  "a repeat does not revive a cart that was cancelled in its idle timer (%s)",
+  async (by) => {
+    const { send, ended } = await open(async (ctx) => {
+      const next = NEXT[by](ctx, () => {});
+      for (;;) await Promise.race([next(), ctx.sleep("1d")]);
+    });
+    const run = await send("a");
+    for (const id of "bc") await ended(await send(id));
+    await run.cancel();
+    expect((await ended(run)).needsLook).toBeNull();
+    for (const id of "abc") expect((await send(id)).started).toBe(false);
+  },
+);
+
+test.each(Object.keys(NEXT))(
+  "a write that is not awaited before a continuation needs no attention (%s)",
+  async (by) => {
+    const { runtime, send, ended } = await open(async (ctx) => {
+      await NEXT[by](ctx, (own) => own.setAttributes({ last: ctx.runNumber }))();
+      await ctx.continueAsNew();
+    });
+    for (const id of "abc") await ended(await send(id));
+    await Promise.all(range(5).map((id) => send(id)));
+    await runtime.sleep("1m");
+    expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+  },
+);

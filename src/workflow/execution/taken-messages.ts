@@ -36,7 +36,9 @@ export interface Taken extends Message {
   handler: "none" | "running" | "returned" | "cancelled";
   /** Number of its unfinished calls. */
   calls: number;
-  /** True once it has led to the wait for another signal. A timer beside that wait is no part of its work. */
+  /** The newest sleep or condition that it has led to. */
+  delay?: Operation;
+  /** True once it has led to the wait for another signal, to a race of delays or to the function's end. Its timers then delay no work. */
   hasMovedOn?: true;
 }
 
@@ -57,8 +59,6 @@ interface Call {
 interface Unfinished {
   readonly working: Set<Taken | null>;
   readonly sleeping: Set<Taken | null>;
-  /** In a sleep, or in a condition with a timeout. */
-  readonly delayed: Set<Taken | null>;
   /** Whether anything but sleeps and waits was pending: anywhere, and outside of handlers. */
   hasWork: boolean;
   isBusy: boolean;
@@ -182,8 +182,13 @@ export class TakenMessages {
     const isCleanUp = this.#isEnding;
     if (isRefused && !isCleanUp) return;
     if (handler !== null) handler.calls += 1;
-    if (cause !== null) cause.calls += 1;
-    if (cause !== null && SIGNAL_WAIT.test(key)) cause.hasMovedOn = true;
+    if (cause !== null) {
+      cause.calls += 1;
+      const isDelay = DELAY.test(key);
+      const isRace = isDelay && cause.delay !== undefined && this.#calls.has(cause.delay);
+      if (isRace || SIGNAL_WAIT.test(key)) cause.hasMovedOn = true;
+      if (isDelay) cause.delay = operation;
+    }
     this.#calls.set(operation, {
       handler,
       cause,
@@ -232,6 +237,8 @@ export class TakenMessages {
   /** Called when the function returns, or throws by itself. Its outcome is an effect. */
   functionEnded(): void {
     this.#read();
+    for (const message of [this.#cause, ...this.#justTaken])
+      if (message && !this.#isEnding) message.hasMovedOn = true;
     const [first] = this.#justTaken;
     if (first?.seq !== 1 || first.turn === 1 || first.handler === "none") {
       if (
@@ -272,8 +279,8 @@ export class TakenMessages {
       const isInterrupted = isHandling || left.isBusy;
       // A handler without a call of its own waits for other work, as behind a mutex.
       const isNext = isHandling && message.calls === 0 && left.hasWork;
-      const isSleeping = message !== undefined && left.sleeping.has(message);
-      const isMidway = message !== undefined && this.#isMidway(message, left, status);
+      const isSleeping = message !== undefined && !message.hasMovedOn && left.sleeping.has(message);
+      const isMidway = message !== undefined && this.#isMidway(message, status);
       if (isNext || isMidway || status === "failed" || (status === "timedOut" && isInterrupted))
         return [range, mayBeUsed ? "unknown" : "unhandled"];
       const isCutOff = isInterrupted || isSleeping;
@@ -286,6 +293,9 @@ export class TakenMessages {
     for (const message of this.#open) {
       const { seq, turn, at, isUpdate } = message;
       const range = rangeOf(message);
+      // The next run has what a finished handler has left in memory. A call that nothing awaits is no sign of further work.
+      const isOver = message.handler === "none" ? message.hasMovedOn : !isInHandler(message);
+      if (status === "continuedAsNew" && isOver) continue;
       if (!left.working.has(message)) {
         if (isUsersCode && !isUpdate)
           yield fateOf(range, turn <= copiedThrough || at <= left.readAt, message);
@@ -300,10 +310,10 @@ export class TakenMessages {
   }
 
   /** True if a signal was on its way to its work, and its repeat would be dropped. */
-  #isMidway(message: Taken, { delayed }: Unfinished, status: RunStatusName): boolean {
+  #isMidway(message: Taken, status: RunStatusName): boolean {
     if (!message.keepId) return false;
     if (message.handler !== "none") return isInHandler(message);
-    if (!delayed.has(message) || message.hasMovedOn) return false;
+    if (!message.delay || !this.#calls.has(message.delay) || message.hasMovedOn) return false;
     // An order may well be cancelled between its approval and its shipment. In a series of signals, each needs its work.
     return status === "continuedAsNew" || this.#namesWithWork.get(message.name) === true;
   }
@@ -330,7 +340,6 @@ export class TakenMessages {
     const left: Unfinished = {
       working: new Set(),
       sleeping: new Set(),
-      delayed: new Set(),
       hasWork: false,
       isBusy: false,
       readAt: this.#readAt,
@@ -345,7 +354,6 @@ export class TakenMessages {
         left.doubtedThrough = Math.max(left.doubtedThrough, turn);
       if (isWaiting && !isMarker) {
         if (SLEEP.test(key)) left.sleeping.add(call.handler).add(call.cause);
-        if (DELAY.test(key)) left.delayed.add(call.cause);
         continue;
       }
       left.hasWork = true;
