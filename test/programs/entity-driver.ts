@@ -292,7 +292,12 @@ class EntityDriver {
       ({ send, isAcknowledged, isAnswered, isExclusive }) =>
         isAnswered || (isAcknowledged && !isExclusive && send.type === "signal"),
     );
-    const asked = Math.max(...this.#ledger.inherited.keys());
+    // A start that is still under way may create the next run after the query has been answered.
+    const isStarting = [...this.#ledger.sent.values()].some(
+      (one) =>
+        one.wasSentWithStart && !one.isAcknowledged && !one.isAnswered && one.errors.size === 0,
+    );
+    const asked = isStarting ? Math.max(...this.#ledger.inherited.keys()) : Infinity;
     // A run that was ended before it had registered the handler has none, nor has a graph outside of its flow node.
     const answer = await this.#root.query("seen").catch(async (error: unknown) => {
       if (isOneOf(error, ["ERR_WORKFLOW_NOT_FOUND"])) return undefined;

@@ -138,7 +138,7 @@ export class Ledger {
   readonly overtakenMarkers = new Set<string>();
   /** Positions at which nodes were killed. */
   readonly crashes: number[] = [];
-  readonly leaderCrashesAtMs: number[] = [];
+  readonly crashesAtMs: number[] = [];
   /** The forks that were asked for, with their virtual times. */
   readonly forks: { readonly atMs: number; readonly resumesChildren: boolean }[] = [];
   refusedForks = 0;

@@ -434,7 +434,7 @@ class Facts {
   hasCrashAfter({ startedAt, startedAtMs }: Attempt): boolean {
     // The assignment may have been on its way to a follower when the leader died.
     const isJustBefore = (atMs: number): boolean => startedAtMs <= atMs + 1;
-    if (this.ledger.leaderCrashesAtMs.some(isJustBefore)) return true;
+    if (this.ledger.crashesAtMs.some(isJustBefore)) return true;
     return this.ledger.crashes.some((at) => at > startedAt);
   }
 

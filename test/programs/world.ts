@@ -152,7 +152,7 @@ export class World {
   /** Called before a node is killed, or all nodes. */
   crashed(nodeId?: string, isLeader = false): void {
     this.ledger.crashes.push(this.ledger.write(`crash of ${nodeId ?? "all nodes"}`));
-    if (isLeader) this.ledger.leaderCrashesAtMs.push(this.clock.now());
+    this.ledger.crashesAtMs.push(this.clock.now());
     for (const [attempt, running] of this.#running) {
       if (isLeader && this.clock.now() - attempt.startedAtMs < 1000) this.#unrecorded.add(attempt);
       if (nodeId !== undefined && running.nodeId !== nodeId) continue;

@@ -102,7 +102,7 @@ export const KNOWN_SEEDS: Readonly<Record<string, number>> = {
   "programs: names have a meaning": 2,
   "programs: compensation is not owed": 5,
   "operator: rows counted in two ways": 585,
-  "operator: range ends at -1": 8,
+  "operator: range ends at -1": 91,
   "operator: request sought under the old id": 10,
   "operator: stale heldBy": 103,
   "operator: queue's requests need a short name": 5,
