@@ -201,3 +201,20 @@ test.each([true, false])(
     expect(await runtime.countNeedsLook()).toMatchObject({ saga: 0 });
   },
 );
+
+test("a run that has failed on the full history of another is forked at that call", async () => {
+  const inbox = defineWorkflow({ name: "inbox", version: 1 }, async (ctx) => ctx.sleep("1d"));
+  const sender = defineWorkflow({ name: "sender", version: 1 }, async (ctx) => {
+    await ctx.getRun("inbox").signal("mail");
+  });
+  await using runtime = await TestRuntime.open({
+    workflows: [inbox, sender],
+    historyEventsMax: 20,
+  });
+  const anew = { workflowId: "inbox", ifRunning: "terminateExisting" };
+  const full = await runtime.startWorkflow(inbox, null, anew);
+  for (let at = 0; at < 20; at += 1) await full.signal("mail").catch(() => {});
+  await expect(runtime.runWorkflow(sender, null, { workflowId: "a" })).rejects.toThrow("history");
+  await runtime.startWorkflow(inbox, null, anew);
+  await expect((await runtime.getRun("a").fork()).waitForCompletion()).resolves.toBeUndefined();
+});
