@@ -51,6 +51,23 @@ describeModes(MODES, (mode, test) => {
     expect((await runtime.listRuns()).runs).toMatchObject([{ status: "running" }]);
   });
 
+  test("a repeat that meets the refusal of a start's update does not get past the validator", async () => {
+    await using runtime = await openIn(mode, [wallet]);
+    for (const withStart of [true, false]) {
+      const named = { workflowId: `${withStart}`, updateId: "1" };
+      const start = () => runtime.updateWithStart(wallet, named, "pay", 1);
+      const run = runtime.getRun(wallet, named.workflowId);
+      const plain = () => run.update("pay", 1, { updateId: "1" });
+      const calls: Promise<unknown>[] = [start().catch(() => "refused")];
+      for (let at = 0; at < 6; at += 1) {
+        calls.push((withStart ? start() : plain()).catch(() => "refused"));
+        await runtime.countRuns();
+      }
+      expect(new Set(await Promise.all(calls))).toEqual(new Set(["refused"]));
+      expect(await run.update("topUp", 1)).toBe(100);
+    }
+  });
+
   test("the schema changes the input once, for a new run and for an existing one", async () => {
     await using runtime = await openIn(mode, [wallet]);
     expect(await runtime.updateWithStart(wallet, ada, "topUp", 1)).toBe(100);

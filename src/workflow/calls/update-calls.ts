@@ -210,6 +210,8 @@ interface Passed<Call = Update> {
   /** True if the next update may enter the gate before this one is committed, for example because this one has no validator. */
   readonly isFree: boolean;
   readonly changes?: Partial<Call> | undefined;
+  /** Set if the update is not validated because its sender's id is taken. A refusal may free that id before the repeat is applied. */
+  readonly isRepeat?: true | undefined;
 }
 
 /**
@@ -237,7 +239,8 @@ export class UpdateGate {
       if (!(await this.#catchUp())) return { type: "refused" };
       const passed = await (call.type === "Update" ? this.#validated(call) : this.#ofStart(call));
       if (passed === null) return { type: "refused" };
-      const { isFree, changes } = passed;
+      const { isFree, changes, isRepeat } = passed;
+      if (isRepeat) return { type: "applied", index: this.#context.parts.applyLoop.appliedIndex };
       if (isFree) leave();
       return await propose(changes && encodeCommand({ ...call, ...changes } as Command));
     } catch (error) {
@@ -289,6 +292,7 @@ export class UpdateGate {
       throw error;
     });
     if (passed === null) return null;
+    if (passed.isRepeat) return { isFree: true, changes: { update } };
     const { payload = sent, isUnvalidated = false } = passed.changes ?? {};
     const validatedBy = isUnvalidated ? undefined : run.runNumber;
     return { isFree: passed.isFree, changes: { update: { ...update, payload, validatedBy } } };
@@ -311,7 +315,7 @@ export class UpdateGate {
     // sender's (`keepId`), which counts as new.
     const first = applyLoop.machine.requestResult(update);
     if (first?.type === "call" && (first.outcome === "done" || update.keepId !== true)) {
-      return { isFree: true };
+      return { isFree: true, isRepeat: update.keepId || undefined };
     }
     const question = { type: "validation", name, input } as const;
     const response = this.#context.queries.queryRun(run, question, VALIDATION_MS);
