@@ -87,10 +87,17 @@ describeModes(withQuickCluster(MODES, "signals alone"), (mode, test) => {
       await ctx.map("mails", range(count), (own) => own.sleep("1h"), { concurrency: 1 });
     });
     await using runtime = await open([mailer], LIMIT);
-    for (const count of [59, 60]) await runtime.startWorkflow(mailer, count);
-    await runtime.sleep(100 + mode.lateMs);
-    expect(runtime.logged("a map has more items")).toMatchObject([
-      { level: "warn", fields: { map: "mails", items: 60, eventsLeft: 59 } },
-    ]);
+    // A replay writes no log lines, so a killed leader can take the warning of one run with it.
+    for (const count of [59, 60, 60]) {
+      await runtime.startWorkflow(mailer, count);
+      await runtime.sleep(100 + mode.lateMs);
+    }
+    const warnings = runtime.logged("a map has more items");
+    expect(mode.name === "M4" ? [1, 2] : [2]).toContain(warnings.length);
+    for (const line of warnings)
+      expect(line).toMatchObject({
+        level: "warn",
+        fields: { map: "mails", items: 60, eventsLeft: 59 },
+      });
   });
 });
