@@ -28,6 +28,7 @@ import { measureOpening } from "./opening.ts";
 import { measurePage } from "./page.ts";
 import { measureQueued } from "./queued.ts";
 import { measureSchedules } from "./schedules.ts";
+import { measureSignals } from "./signals.ts";
 import { runSleepers } from "./sleepers.ts";
 import { measureStepKeys } from "./step-keys.ts";
 import { workloads } from "./workflows.ts";
@@ -53,6 +54,7 @@ Benchmarks (default: --workload W1 --nodes 1):
   --deleting 10000                            deleting that many runs
   --disk 5000                                 bytes on disk for one of that many ended runs
   --queued 100000                             that many runs in a queue
+  --signals 20000                             heap of an entity after that many signals
   --backlog 500000 [--nodes 3]                that many runs that wait for ten step slots
   --step-keys 100000                          steps of that many customers in one queue
   --burst 500000                              that many sleeping runs that fall due together
@@ -98,6 +100,7 @@ const { values, positionals } = parseArgs({
     postgres: { type: "string" },
     parts: { type: "string", default: "reads,writes" },
     queued: { type: "string" },
+    signals: { type: "string" },
     deployments: { type: "string" },
     deleting: { type: "string" },
     disk: { type: "string" },
@@ -201,6 +204,7 @@ const SIZED = [
   { option: "deleting", min: 1, measure: measureDeleting },
   { option: "disk", min: 1, measure: measureDisk },
   { option: "queued", min: 2, measure: measureQueued },
+  { option: "signals", min: 1, measure: measureSignals },
   {
     option: "backlog",
     min: 10_000,
