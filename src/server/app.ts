@@ -22,13 +22,14 @@ import type {
   StartedAnswer,
   TransferredAnswer,
 } from "../http/answers.ts";
+import { checked } from "../http/checked.ts";
 import {
   NotSignedInError,
   RateLimitedError,
   RequestRefusedError,
   RoleTooLowError,
 } from "../http/errors.ts";
-import { exactFailure, notTooDeep, type ValueView, withoutMessages } from "../http/values.ts";
+import { exactFailure, type ValueView, withoutMessages } from "../http/values.ts";
 import { failureOf } from "../model/failure.ts";
 import { scheduleRunId } from "../schedules/schedule.ts";
 import { strictText } from "../util/file-text.ts";
@@ -502,28 +503,6 @@ async function readBody<T>(
   const parsed = parseJson(text === "" ? "{}" : text);
   if (parsed.type !== "value") throw new InvalidArgumentError({ field: "the body", ...parsed });
   return checked(schema, parsed.value, "the body");
-}
-
-/** Validates a value against a schema. @throws {InvalidArgumentError} naming the first invalid field. */
-function checked<T>(schema: v.GenericSchema<unknown, T>, input: unknown, what: string): T {
-  const result = notTooDeep(what, () => v.safeParse(schema, input));
-  if (result.success) return result.output;
-  const [issue] = result.issues;
-  const { message, received: found } = issue;
-  // A parameter's list is one text to the caller, so an index would not help.
-  const path = what === "the query" ? (issue.path?.[0]?.key as string) : v.getDotPath(issue);
-  const field = path === null ? what : `${path} in ${what}`;
-  if (issue.expected === "never") {
-    const known = "entries" in schema ? Object.keys(schema.entries as object).join(", ") : "";
-    throw new InvalidArgumentError({ field, expected: `one of ${known || "none"}`, found });
-  }
-  if (issue.path?.at(-1)?.origin === "key" && issue.input === undefined) {
-    throw new InvalidArgumentError({ field, expected: "present", found: "nothing" });
-  }
-  // Our messages start with "Expected ". Those of valibot also include the received value.
-  const isOwn = message.startsWith("Expected ") && !message.includes(" but received ");
-  const expected = isOwn ? message.slice("Expected ".length) : (issue.expected ?? message);
-  throw new InvalidArgumentError({ field, expected, found });
 }
 
 async function textOf(request: Request, limitBytes: number): Promise<string> {

@@ -2,7 +2,7 @@
 
 import * as v from "valibot";
 import type { RunSummary } from "../../api/description.ts";
-import type { CallOptions, StartOptions } from "../../api/run.ts";
+import type { CallOptions } from "../../api/run.ts";
 import type { RunHandle, UpdateHandle } from "../../api/run-handle.ts";
 import { UPDATE_IN_BODY } from "../../api/start-request.ts";
 import {
@@ -18,11 +18,11 @@ import type {
   MessageAnswer,
   MessageBody,
   ReasonBody,
-  SignalBody,
   StartedAnswer,
   StartRunRequest,
 } from "../../http/answers.ts";
 import { RequestRefusedError } from "../../http/errors.ts";
+import { decodeStart, signalBody, startRun } from "../../http/start-body.ts";
 import { decodeInput, shownValue, type ValueView } from "../../http/values.ts";
 import { decodePayload, decodeWithoutTypes } from "../../model/values/payload-codec.ts";
 import { letterRequestId, settleDeadLetters } from "../../workflow/calls/dead-letters.ts";
@@ -37,37 +37,12 @@ import {
 import { ONCE, type Route, type RouteAnswer, type RouteCall, route } from "./route.ts";
 import { type RunSelection, targetOf } from "./run-reads.ts";
 
-const duration = v.union([v.number(), v.string()]);
-const valuesByName = v.record(v.string(), value);
-const signalEntries = { payload: v.optional(value), signalId: v.optional(v.string()) };
-
-const startRun: v.GenericSchema<unknown, StartRunRequest> = v.strictObject({
-  workflow: v.string(),
-  version: v.optional(v.number()),
-  workflowId: v.optional(v.string()),
-  input: v.optional(value),
-  ifRunning: v.optional(v.picklist(["useExisting", "fail", "terminateExisting"])),
-  ifClosed: v.optional(v.picklist(["useExisting", "startNew", "startNewIfFailed", "fail"])),
-  runTimeout: v.optional(duration),
-  startDelay: v.optional(duration),
-  queueKey: v.optional(v.string()),
-  priority: v.optional(v.number()),
-  debounce: v.optional(v.strictObject({ wait: duration, maxWait: v.optional(duration) })),
-  attributes: v.optional(valuesByName),
-  memo: v.optional(valuesByName),
-  metadata: v.optional(v.record(v.string(), v.string())),
-  signal: v.optional(v.strictObject({ name: v.string(), ...signalEntries })),
-  update: v.optional(
-    v.strictObject({ name: v.string(), updateId: v.string(), input: v.optional(value) }),
-  ),
-});
 const scheduledStart = v.strictObject({
   version: v.optional(v.number()),
   queueKey: v.optional(v.string()),
   priority: v.optional(v.number()),
   startDelay: v.optional(v.number()),
 });
-const signalBody: v.GenericSchema<unknown, SignalBody> = v.strictObject(signalEntries);
 const messageBody: v.GenericSchema<unknown, MessageBody> = v.strictObject({
   input: v.optional(value),
 });
@@ -354,38 +329,31 @@ export const runCalls: readonly Route[] = [
 async function start(
   call: RouteCall<unknown, StartRunRequest>,
 ): Promise<RouteAnswer<StartedAnswer>> {
-  const { workflow, input, attributes, memo, signal, update, ...choices } = call.body;
-  const decoded = (field: string, sent: typeof input): unknown =>
-    decodeInput(sent, field, call.view.isExact);
+  const { workflow, input, options: choices, update } = decodeStart(call.body, call.view.isExact);
+  const { signal } = choices;
   const key = call.request.headers.get("idempotency-key") ?? undefined;
   const options = {
     workflowId: key,
     ifClosed: update && ("startNew" as const),
     callTimeout: (call.request.headers.get("x-call-timeout") ??
       undefined) as CallOptions["callTimeout"],
-    ...(choices as StartOptions & CallOptions),
-    attributes: decoded("attributes", attributes) as StartOptions["attributes"],
-    memo: decoded("memo", memo) as StartOptions["memo"],
-    signal: signal && { ...signal, payload: decoded("signal.payload", signal.payload) },
+    ...choices,
   };
   // With the default policies, a key that is the workflow id deduplicates as such: a repeat finds the run, and gets 200.
   const isPlain =
     (choices.workflowId ?? choices.ifRunning ?? choices.ifClosed ?? signal ?? update) === undefined;
   const client = key !== undefined && isPlain ? call.node.runtime : call.client;
-  const first = update && { ...update, input: decoded("update.input", update.input) };
-  const run = await client
-    .startWith(workflow, decoded("input", input), options, first)
-    .catch((error: unknown) => {
-      const isOfNode =
-        error instanceof UpgradeInProgressError || error instanceof WorkflowNotRegisteredError;
-      if (update === undefined || !isOfNode) throw error;
-      const expected = "sent in a request of its own";
-      throw new InvalidArgumentError({
-        field: UPDATE_IN_BODY,
-        expected,
-        found: `one with a start, and ${error.code}`,
-      });
+  const run = await client.startWith(workflow, input, options, update).catch((error: unknown) => {
+    const isOfNode =
+      error instanceof UpgradeInProgressError || error instanceof WorkflowNotRegisteredError;
+    if (update === undefined || !isOfNode) throw error;
+    const expected = "sent in a request of its own";
+    throw new InvalidArgumentError({
+      field: UPDATE_IN_BODY,
+      expected,
+      found: `one with a start, and ${error.code}`,
     });
+  });
   const { workflowId, runNumber, started } = run;
   return { status: started ? 201 : 200, body: { workflowId, runNumber: runNumber ?? 0, started } };
 }

@@ -1,0 +1,63 @@
+/** Reads the JSON form of a start, which the HTTP API and the inbox share. */
+import * as v from "valibot";
+import type { UpdateInput } from "../api/message-requests.ts";
+import type { StartInput } from "../api/start-request.ts";
+import type { SignalBody, StartRunRequest, Value } from "./answers.ts";
+import { decodeInput } from "./values.ts";
+
+const value = v.custom<Value>(() => true);
+const duration = v.union([v.number(), v.string()]);
+const valuesByName = v.record(v.string(), value);
+const signalEntries = { payload: v.optional(value), signalId: v.optional(v.string()) };
+
+/** The body of a signal. */
+export const signalBody: v.GenericSchema<unknown, SignalBody> = v.strictObject(signalEntries);
+
+/** The body of a start. */
+export const startRun: v.GenericSchema<unknown, StartRunRequest> = v.strictObject({
+  workflow: v.string(),
+  version: v.optional(v.number()),
+  workflowId: v.optional(v.string()),
+  input: v.optional(value),
+  ifRunning: v.optional(v.picklist(["useExisting", "fail", "terminateExisting"])),
+  ifClosed: v.optional(v.picklist(["useExisting", "startNew", "startNewIfFailed", "fail"])),
+  runTimeout: v.optional(duration),
+  startDelay: v.optional(duration),
+  queueKey: v.optional(v.string()),
+  priority: v.optional(v.number()),
+  debounce: v.optional(v.strictObject({ wait: duration, maxWait: v.optional(duration) })),
+  attributes: v.optional(valuesByName),
+  memo: v.optional(valuesByName),
+  metadata: v.optional(v.record(v.string(), v.string())),
+  signal: v.optional(v.strictObject({ name: v.string(), ...signalEntries })),
+  update: v.optional(
+    v.strictObject({ name: v.string(), updateId: v.string(), input: v.optional(value) }),
+  ),
+});
+
+/** The arguments of a start. */
+export interface DecodedStart {
+  readonly workflow: string;
+  readonly input: unknown;
+  readonly options: StartInput;
+  readonly update: UpdateInput | undefined;
+}
+
+/** Decodes the values of a body that matches `startRun`. The start itself checks the options. */
+export function decodeStart(body: StartRunRequest, isExact: boolean): DecodedStart {
+  const { workflow, input, attributes, memo, signal, update, ...choices } = body;
+  const options = Object.assign(choices, {
+    attributes: decodeInput(attributes, "attributes", isExact),
+    memo: decodeInput(memo, "memo", isExact),
+    signal: signal && {
+      ...signal,
+      payload: decodeInput(signal.payload, "signal.payload", isExact),
+    },
+  });
+  return {
+    workflow,
+    options: options as StartInput,
+    update: update && { ...update, input: decodeInput(update.input, "update.input", isExact) },
+    input: decodeInput(input, "input", isExact),
+  };
+}
