@@ -26,6 +26,8 @@ export interface CallBounds {
   readonly abortSignal: AbortSignal | undefined;
   /** Deduplicates a call that changes something, when its caller repeats it. @defaultValue a new id */
   readonly requestId?: Uint8Array | undefined;
+  /** Proposes the call only while this node leads in that term, and then waits for its outcome without a timeout. @defaultValue any leader */
+  readonly term?: number | undefined;
   /** The run whose step makes a start. @defaultValue none */
   readonly caller?: { readonly workflowId: string; readonly runNumber: number } | undefined;
 }

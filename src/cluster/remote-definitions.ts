@@ -3,6 +3,7 @@
  * too, so one of them validates the input (a prepare request) before anything is written.
  */
 
+import { declaredSchema } from "../api/message-requests.ts";
 import type { CallBounds } from "../api/service.ts";
 import { withValidated } from "../api/standard-schema.ts";
 import {
@@ -63,13 +64,17 @@ export interface RemoteDefinitions {
   /** "present" leaves out the members that have been unreachable for a minute. */
   versionsOf(name: string, among?: "present"): readonly number[];
   /**
-   * Has an encoded input validated by a node that has the definition.
+   * Has an encoded input validated by a node that has the definition. With `signal`, it is the payload of that signal.
    * @throws {ValidationError} when the input does not match the schema there.
    * @throws {PayloadTooLargeError} @throws {UnserializableValueError} when the schema's output cannot be stored.
    * @throws {WorkflowNotRegisteredError} when no node has the definition any more.
    * @throws {PeerUnreachableError} @throws {CallTimeoutError} when no node that has it answers.
    */
-  prepare(workflow: WorkflowVersion, input: Uint8Array, bounds: CallBounds): Promise<PreparedStart>;
+  prepare(
+    workflow: WorkflowVersion & { readonly signal?: string },
+    input: Uint8Array,
+    bounds: CallBounds,
+  ): Promise<PreparedStart>;
 }
 
 /** The part of the remote definitions that needs the transport, and so belongs to the host. */
@@ -98,13 +103,19 @@ export class RemoteRegistry implements RemoteSchemas {
   }
 
   async prepare(
-    workflow: WorkflowVersion,
+    { signal = "", ...workflow }: WorkflowVersion & { readonly signal?: string },
     input: Uint8Array,
     { timeoutMs, abortSignal }: CallBounds,
   ): Promise<PreparedStart> {
     const { transport, scheduler } = this.#options;
     const deadline = scheduler.now() + timeoutMs;
-    const payload = PREPARE_CODEC.encode({ ...workflow, input, commandLevel: COMMAND_LEVEL });
+    const payload = PREPARE_CODEC.encode({
+      ...workflow,
+      signal,
+      input,
+      commandLevel: COMMAND_LEVEL,
+    });
+    const field = signal ? `signal ${JSON.stringify(signal)}` : "input";
     let failure: unknown = new WorkflowNotRegisteredError(workflow);
     const candidates = this.#others().filter((nodeId) =>
       versionsAt(nodeId, workflow.name, this.#options.group).includes(workflow.version),
@@ -117,7 +128,7 @@ export class RemoteRegistry implements RemoteSchemas {
         const answer = decodePrepareAnswer(await transport.call(nodeId, METHODS.prepare, call));
         const leftMs = Math.max(0, deadline - scheduler.now());
         if (answer.type === "prepared") return { ...answer, leftMs };
-        if (answer.type === "invalid") failure = new ValidationError({ ...answer, field: "input" });
+        if (answer.type === "invalid") failure = new ValidationError({ ...answer, field });
         // Another node may have larger limits.
         if (answer.type === "refused") failure = errorOf(answer.failure);
       } catch (error) {
@@ -169,7 +180,7 @@ async function handlePrepare(
   encoded: Uint8Array,
   { registry, payloadBytesMax: limitBytes }: { registry: Registry; payloadBytesMax: number },
 ): Promise<Uint8Array> {
-  const { name, version, input, commandLevel } = PREPARE_CODEC.decode(encoded);
+  const { name, version, input, commandLevel, signal } = PREPARE_CODEC.decode(encoded);
   const registered = registry.get(name, version);
   if (registered === undefined) return encodePrepareAnswer({ type: "notRegistered" });
   const { runTimeoutMs, retentionMs, queue, onFailure } = registered;
@@ -181,10 +192,12 @@ async function handlePrepare(
       throw new UpgradeInProgressError({ call: `start of ${JSON.stringify(name)}`, ...levels });
     }
     const field = "input";
-    const value = await withValidated(
-      { schema: registered.input, field },
-      decodeLeniently(input, field),
-      (valid) => valid,
+    const { signals } = registered;
+    const schema = signal
+      ? declaredSchema(signal, { workflowName: name, signals })
+      : registered.input;
+    const value = await withValidated({ schema, field }, decodeLeniently(input, field), (valid) =>
+      signal ? (valid ?? null) : valid,
     );
     const output = encodePayload(value, { field, limitBytes });
     const rest = { runTimeoutMs, retentionMs, queue: queue?.name ?? null, onFailure };
@@ -207,6 +220,8 @@ export interface PrepareRequest {
   readonly input: Uint8Array;
   /** The caller's level; 0 below level 4. */
   readonly commandLevel: number;
+  /** The signal whose payload the input is; empty for a start. */
+  readonly signal: string;
 }
 
 /** Outcome of a prepare request. */
@@ -244,7 +259,7 @@ const OUTCOMES: readonly PrepareAnswer["type"][] = [
 export const PREPARE_CODEC: MessageCodec<PrepareRequest> = messageCodec(
   "PrepareRequest",
   raftwork.PrepareRequest,
-  { name, version: uint32, input: bytes, commandLevel: uint32 },
+  { name, version: uint32, input: bytes, commandLevel: uint32, signal: text },
 );
 
 /** Encodes the answer to a prepare request. */

@@ -1,6 +1,6 @@
 /** Reads the JSON form of a start, which the HTTP API and the inbox share. */
 import * as v from "valibot";
-import type { UpdateInput } from "../api/message-requests.ts";
+import type { SignalInput, UpdateInput } from "../api/message-requests.ts";
 import type { StartInput } from "../api/start-request.ts";
 import type { SignalBody, StartRunRequest, Value } from "./answers.ts";
 import { decodeInput } from "./values.ts";
@@ -13,8 +13,19 @@ const signalEntries = { payload: v.optional(value), signalId: v.optional(v.strin
 /** The body of a signal. */
 export const signalBody: v.GenericSchema<unknown, SignalBody> = v.strictObject(signalEntries);
 
-/** The body of a start. */
-export const startRun: v.GenericSchema<unknown, StartRunRequest> = v.strictObject({
+type NamedSignal = NonNullable<StartRunRequest["signal"]>;
+type StartFields = Omit<StartRunRequest, "update">;
+
+/** The signal of a start. */
+export const namedSignal: v.GenericSchema<unknown, NamedSignal> = v.strictObject({
+  name: v.string(),
+  ...signalEntries,
+});
+
+/** The fields of a start, except its update. */
+export const startEntries: {
+  readonly [K in keyof StartFields]-?: v.GenericSchema<unknown, StartFields[K]>;
+} = {
   workflow: v.string(),
   version: v.optional(v.number()),
   workflowId: v.optional(v.string()),
@@ -29,7 +40,12 @@ export const startRun: v.GenericSchema<unknown, StartRunRequest> = v.strictObjec
   attributes: v.optional(valuesByName),
   memo: v.optional(valuesByName),
   metadata: v.optional(v.record(v.string(), v.string())),
-  signal: v.optional(v.strictObject({ name: v.string(), ...signalEntries })),
+  signal: v.optional(namedSignal),
+};
+
+/** The body of a start. */
+export const startRun: v.GenericSchema<unknown, StartRunRequest> = v.strictObject({
+  ...startEntries,
   update: v.optional(
     v.strictObject({ name: v.string(), updateId: v.string(), input: v.optional(value) }),
   ),
@@ -49,10 +65,7 @@ export function decodeStart(body: StartRunRequest, isExact: boolean): DecodedSta
   const options = Object.assign(choices, {
     attributes: decodeInput(attributes, "attributes", isExact),
     memo: decodeInput(memo, "memo", isExact),
-    signal: signal && {
-      ...signal,
-      payload: decodeInput(signal.payload, "signal.payload", isExact),
-    },
+    signal: signal && decodeSignal(signal, isExact),
   });
   return {
     workflow,
@@ -60,4 +73,9 @@ export function decodeStart(body: StartRunRequest, isExact: boolean): DecodedSta
     update: update && { ...update, input: decodeInput(update.input, "update.input", isExact) },
     input: decodeInput(input, "input", isExact),
   };
+}
+
+/** Decodes the payload of a signal. */
+export function decodeSignal(signal: NamedSignal, isExact: boolean): SignalInput {
+  return { ...signal, payload: decodeInput(signal.payload, "signal.payload", isExact) };
 }

@@ -25,6 +25,11 @@ const RICH_PREFIX = '{"json":';
 export const ANSWER_VALUE_BYTES: number = 256 * 1024;
 const decoder = new TextDecoder();
 
+/** Returns the size limit of a body. JSON with spaces or escapes is longer than the stored value, and a body has other fields. */
+export function bodyBytesMax(payloadBytesMax: number): number {
+  return 2 * payloadBytesMax + 64 * 1024;
+}
+
 /** Converts a value to JSON; returns undefined if it is undefined or hidden. */
 export function shownValue(value: unknown, view: ValueView): Value | undefined {
   if (view.areHidden || value === undefined) return undefined;

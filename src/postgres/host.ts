@@ -5,6 +5,7 @@
  * The table `node` says which processes run. The leader copies that into the members of the state, where the workflows look for workers.
  */
 import type { ClusterInfo, HostAdmin } from "../api/cluster.ts";
+import type { NewestWorkflows } from "../api/start-request.ts";
 import { DefinitionWatch } from "../cluster/definition-watch.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
 import { linkToLeaders, sendStepRequest } from "../cluster/leader-calls.ts";
@@ -38,6 +39,8 @@ import type { StepLink } from "../workflow/leader/step-link.ts";
 import type { Database } from "./database.ts";
 import { Environment } from "./environment.ts";
 import { Heartbeat, type HeartbeatParts, type LiveNode } from "./heartbeat.ts";
+import { InboxDrain } from "./inbox-drain.ts";
+import { InboxTable } from "./inbox-table.ts";
 import { type Dependencies, Job, notify } from "./job.ts";
 import { leaseLeadership } from "./leadership.ts";
 import { LocalState } from "./local-state.ts";
@@ -83,6 +86,7 @@ export class PostgresHost implements RaftHost {
   readonly link: LeaderLink;
   readonly stepLink: StepLink;
   readonly encryption = null;
+  readonly inbox: InboxTable;
   remoteDefinitions: RemoteRegistry | null = null;
   readonly #options: PostgresHostOptions & Pick<Dependencies, "channel">;
   readonly #state: LocalState;
@@ -99,6 +103,7 @@ export class PostgresHost implements RaftHost {
   #environmentCheck: Job | null = null;
   #publisher: Publisher | null = null;
   #watch: DefinitionWatch | null = null;
+  #drain: InboxDrain | null = null;
   #poll: TimerHandle | null = null;
   /** The leader that was last reported to the workflows. */
   #leader: LeaderNotice = { leaderReplicaId: 0, term: 0 };
@@ -114,6 +119,7 @@ export class PostgresHost implements RaftHost {
     this.#options = { ...options, channel: shared.channel };
     this.#state = state;
     this.log = log;
+    this.inbox = new InboxTable(options.database);
     this.limits = checkLimits(options.limits);
     const labels = options.labels?.slice(0, LABELS_MAX);
     const self = { nodeId, labels, address: direct?.address ?? "", commandLevel: COMMAND_LEVEL };
@@ -203,6 +209,7 @@ export class PostgresHost implements RaftHost {
   async start(group: WorkflowGroup): Promise<void> {
     const { catalog, direct, clusterId, database } = this.#options;
     this.#group = group;
+    group.retention.standsAt = () => this.#drain?.takenAt ?? 0;
     this.membersChanged(group.members());
     const parts = this.#clusterParts();
     const handlers = groupHandlers({ ...parts, catalog });
@@ -258,7 +265,7 @@ export class PostgresHost implements RaftHost {
     deliver();
   }
 
-  publish(): void {
+  publish(workflows: NewestWorkflows): void {
     if (this.#publisher !== null || this.#heartbeat.isClosing) return;
     const { catalog, labels } = this.#options;
     const heartbeat = this.#heartbeat;
@@ -276,6 +283,15 @@ export class PostgresHost implements RaftHost {
     this.#publisher.open();
     this.#watch = new DefinitionWatch(parts);
     this.#watch.start();
+    this.#drain = new InboxDrain({
+      ...this.#options,
+      group: parts.group,
+      table: this.inbox,
+      workflows,
+      schemas: new RemoteRegistry(parts),
+      onFatal: (error) => this.fail(error),
+    });
+    this.#drain.wake();
   }
 
   draining(): void {
@@ -454,6 +470,7 @@ export class PostgresHost implements RaftHost {
     this.#trimming.check();
     this.#membership.wake();
     this.#environmentCheck?.wake();
+    this.#drain?.wake();
   }
 
   /** On the leader, makes the members equal to the nodes, and gives up the steps of silent ones. */
@@ -483,6 +500,7 @@ export class PostgresHost implements RaftHost {
     if (this.#poll !== null) this.#options.scheduler.clearTimeout(this.#poll);
     void this.#membership.stop();
     void this.#environmentCheck?.stop();
+    void this.#drain?.stop();
     const jobs = [this.#heartbeat.stop(), this.#messages.close(), this.#trimming.stop()];
     await Promise.all([...jobs, this.log.close()]);
   }
@@ -498,6 +516,7 @@ export class PostgresHost implements RaftHost {
         "failed to deregister; the lease and the node's row will expire",
       );
     });
+    await this.#drain?.close();
     scheduler.clearTimeout(timer);
     database.close();
     await Promise.all([stopped, direct?.transport.close()]);

@@ -1,3 +1,10 @@
-/** `raftwork/postgres`: PostgreSQL as the log of a cluster, and steps that write to the user's own database exactly once. */
+/** `raftwork/postgres`: PostgreSQL as the log of a cluster, starts in the user's transactions, and steps that write to a database exactly once. */
+export {
+  type Inbox,
+  type InboxOptions,
+  type InboxStart,
+  type InboxTransaction,
+  inbox,
+} from "./inbox.ts";
 export { type PostgresLogOptions, postgresLog } from "./postgres-log.ts";
 export { type TransactionOptions, type Transactions, transactions } from "./transactions.ts";

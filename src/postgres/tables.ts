@@ -7,6 +7,7 @@ import {
 } from "../errors/index.ts";
 import { type Database, DURABLY } from "./database.ts";
 import { codeOf } from "./errors.ts";
+import { INBOX_TABLE } from "./inbox-table.ts";
 import { quoted } from "./schema.ts";
 
 const VERSION = 1;
@@ -74,6 +75,10 @@ const INITIALIZE = `with made as (insert into raftwork.cluster (one, id) values 
 const MISSING_PRIVILEGES = `select privilege || ' on ' || name as missing
   from unnest($2::text[]) name, unnest(array['select', 'insert', 'update', 'delete']) privilege
   where not has_table_privilege($1 || '.' || name, privilege)`;
+const MAY_CREATE_INBOX =
+  "select where to_regclass('raftwork.inbox') is null and has_schema_privilege($1, 'create')";
+/** PostgreSQL has `gen_random_uuid` from version 13. */
+const NO_FUNCTION = "42883";
 const NO_TABLE = "42P01";
 const NO_COLUMN = "42703";
 /** Errors of a node that loses the race to create the tables, or whose schema has a table of the same name. */
@@ -104,7 +109,7 @@ export async function openTables(database: Database, schema: string): Promise<st
   const id = clusterIdOf(database, rows?.[0]);
   const values = [quoted(schema), TABLES];
   const denied = await database.query<{ missing: string }>(MISSING_PRIVILEGES, values);
-  if (denied.length === 0) return id;
+  if (denied.length === 0) return createInbox(database, schema).then(() => id);
   const reason = `grant the user ${denied.map(({ missing }) => missing).join(", ")}`;
   throw new DatabaseAccessDeniedError({ database: database.name, reason });
 }
@@ -135,6 +140,12 @@ async function createTables(database: Database, schema: string): Promise<void> {
   const found = await database.query("select from pg_namespace where nspname = $1", [schema]);
   if (found.length === 0) await unless(EXISTS, database.query(`create schema ${quoted(schema)}`));
   await unless(EXISTS, database.query(LOG_TABLES));
+}
+
+/** The inbox is optional, and no part of `VERSION`: a node whose user may not create it runs without it. */
+async function createInbox(database: Database, schema: string): Promise<void> {
+  const [due] = await database.query(MAY_CREATE_INBOX, [schema]);
+  if (due !== undefined) await unless([...EXISTS, NO_FUNCTION], database.query(INBOX_TABLE));
 }
 
 /** Returns the statement's result, or null if it fails with one of the SQLSTATE codes. */

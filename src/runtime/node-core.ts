@@ -5,10 +5,11 @@
 
 import type { ClusterAdmin, ClusterInfo, ClusterStats, MemberStats } from "../api/cluster.ts";
 import type { RuntimeEvents } from "../api/events.ts";
+import type { InboxAdmin } from "../api/inbox.ts";
 import { type Interceptor, stepWrapper } from "../api/interceptors.ts";
 import { checkFlag, optionsObject } from "../api/options.ts";
 import type { ReadBounds } from "../api/service.ts";
-import { callBounds } from "../api/start-request.ts";
+import { callBounds, type NewestWorkflows } from "../api/start-request.ts";
 import type { ClusterNode } from "../cluster/cluster-node.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
 import { IntervalTimer } from "../cluster/interval-timer.ts";
@@ -252,6 +253,11 @@ export class NodeCore {
     return this.#failure !== null || this.#host.needsRestart === true;
   }
 
+  /** Null unless the log is in PostgreSQL. */
+  get inbox(): InboxAdmin | null {
+    return this.#host.inbox ?? null;
+  }
+
   /** Lifecycle status of the node. */
   get lifecycle(): "open" | "closing" | "failed" {
     if (this.#failure !== null) return "failed";
@@ -370,8 +376,8 @@ export class NodeCore {
   }
 
   /** Starts advertising this node's workflows to other nodes. Called once the initial registrations are done. */
-  publish(): void {
-    this.#host.publish();
+  publish(workflows: NewestWorkflows): void {
+    this.#host.publish(workflows);
     // In a cluster, the leader reports workflows that no node has.
     if (this.remoteDefinitions === null) this.#warnOfMissingWorkflows();
   }

@@ -596,7 +596,7 @@ function notRegistered(
   source: StartableSource,
 ): WorkflowNotRegisteredError {
   const detail = source.remoteDefinitions?.()
-    ? " on any member; register it on this node, or start a node that has it first"
+    ? " on any member; register it on this node, or start a node that has it first. On PostgreSQL, a start through the inbox waits for such a node"
     : "";
   return new WorkflowNotRegisteredError({ ...workflow, detail });
 }

@@ -163,7 +163,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
     });
     // Deferred, because the caller of `open` may register more workflows in the same turn.
     core.scheduler.setImmediate(() => {
-      core.publish();
+      core.publish(this);
     });
   }
 

@@ -29,7 +29,7 @@ import {
   RequestRefusedError,
   RoleTooLowError,
 } from "../http/errors.ts";
-import { exactFailure, type ValueView, withoutMessages } from "../http/values.ts";
+import { bodyBytesMax, exactFailure, type ValueView, withoutMessages } from "../http/values.ts";
 import { failureOf } from "../model/failure.ts";
 import { scheduleRunId } from "../schedules/schedule.ts";
 import { strictText } from "../util/file-text.ts";
@@ -71,8 +71,6 @@ const HEADERS: Readonly<Record<string, string>> = {
 /** Paths that are not in the route table. */
 const PROBES: ReadonlySet<string> = new Set(["/live", "/ready", "/health", "/metrics"]);
 
-/** Allowance for the parts of a body other than its value, in bytes. */
-const BODY_EXTRA_BYTES = 64 * 1024;
 /** Longest refusal, and longest id in an audit line. Every valid id is shorter. */
 const ECHO_CHARACTERS_MAX = 2048;
 /** Caller of a route that needs no authentication. */
@@ -223,7 +221,7 @@ export class ServerApp {
     const key =
       checked(requestIdSchema, requestId, "requestId") ?? request.headers.get("idempotency-key");
     const exact = checked(v.optional(v.picklist(["plain", "exact"])), values, "values");
-    const limitBytes = 2 * node.core.payloadBytesMax + BODY_EXTRA_BYTES;
+    const limitBytes = bodyBytesMax(node.core.payloadBytesMax);
     const body = route.body === undefined ? {} : await readBody(request, route.body, limitBytes);
     const { afterFailure } = body as Pick<ForkRunRequest, "afterFailure">;
     if (afterFailure !== undefined) about.afterFailure = afterFailure;

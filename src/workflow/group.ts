@@ -244,8 +244,8 @@ export class WorkflowGroup {
     return this.#opened;
   }
 
-  /** For statistics: how many runs the limit on ended runs has deleted before their retention was over, and the age of the last. */
-  get retention(): Pick<RetentionScan, "deletedEarly" | "deletedAfterMs"> {
+  /** The statistics of early deletions, and the limit that the inbox sets on expiry. */
+  get retention(): Pick<RetentionScan, "deletedEarly" | "deletedAfterMs" | "standsAt"> {
     return this.#backgroundJobs.retention;
   }
 

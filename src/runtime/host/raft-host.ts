@@ -3,6 +3,8 @@
  * thread (node-host.ts) or in its own (thread/thread-host.ts), behind the same interface.
  */
 import type { HostAdmin } from "../../api/cluster.ts";
+import type { InboxAdmin } from "../../api/inbox.ts";
+import type { NewestWorkflows } from "../../api/start-request.ts";
 import type { Catalog } from "../../cluster/cluster-group.ts";
 import type { RemoteSchemas } from "../../cluster/remote-definitions.ts";
 import type { Members } from "../../model/commands/members.ts";
@@ -59,6 +61,8 @@ export interface RaftHost {
   readonly admin: HostAdmin;
   /** Null without encryption. */
   readonly encryption: HostEncryption | null;
+  /** Only with a log in PostgreSQL. */
+  readonly inbox?: InboxAdmin;
   /** True if the host keeps trying, but a restart is more likely to help. */
   readonly needsRestart?: boolean;
   /** Returns the node id of a replica; null for 0 or an unknown replica. */
@@ -71,8 +75,8 @@ export interface RaftHost {
   released?(): void;
   /** Called when the log reports a leader. While `tell` emits the event, `admin.info()` returns the same leader and term. */
   leaderChanged(notice: LeaderNotice, deliver: () => void): void;
-  /** Starts advertising this node's registered workflows to other nodes. */
-  publish(): void;
+  /** Starts advertising this node's registered workflows to other nodes, and delivering the inbox. */
+  publish(workflows: NewestWorkflows): void;
   /** Called before the drain of a close, during which a leader keeps doing its work. */
   draining?(): void;
   /** Called after that drain. It starts no more work for other nodes. */

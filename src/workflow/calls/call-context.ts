@@ -71,7 +71,7 @@ export interface GroupParts {
   readonly link: LeaderLink | null;
   /** False for a standalone node. A new cluster defers calls until all its founding nodes vote (proposed-call.ts). */
   readonly isCluster: boolean;
-  readonly settings: ExecutorSettings;
+  readonly settings: ExecutorSettings & { readonly redactErrors?: boolean | undefined };
   readonly historyLimits: HistoryLimits;
   readonly payloadBytesMax: number;
   /** Limit on the bytes of proposals in flight. Calls quote it in an OverloadedError. */
@@ -105,6 +105,10 @@ export class CallContext {
     this.#inFlight = { scheduler: parts.scheduler, calls: new ChurnSet() };
   }
 
+  get isClosed(): boolean {
+    return this.#closed !== null;
+  }
+
   // ---- proposing
 
   /** Returns the id by which the state machine recognizes a repeat of the call: the caller's, or else a new one. */
@@ -113,12 +117,19 @@ export class CallContext {
   }
 
   /** Gets a command into the log through whichever node leads, and resolves once this node has applied it. */
-  propose<T>(bounds: WaitBounds, options: ProposedCallOptions<T>): Promise<T> {
-    return this.wait<T>(bounds, (call) => {
-      const proposed = new ProposedCall<T>(call, options, this.parts);
-      proposed.start();
-      return proposed;
-    });
+  propose<T>(
+    bounds: WaitBounds & Pick<CallBounds, "term">,
+    options: ProposedCallOptions<T>,
+  ): Promise<T> {
+    const { term, abortSignal } = bounds;
+    return this.wait<T>(
+      term === undefined ? bounds : { timeoutMs: undefined, abortSignal },
+      (call) => {
+        const proposed = new ProposedCall<T>(call, options, this.parts, term);
+        proposed.start();
+        return proposed;
+      },
+    );
   }
 
   /** Proposes a command as it is, and ignores its result. For `name` and `request`, see ProposedCallOptions. */

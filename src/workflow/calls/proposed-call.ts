@@ -76,6 +76,8 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   readonly #call: BoundedCall<T>;
   readonly #options: ProposedCallOptions<T>;
   readonly #parts: GroupParts;
+  /** The only term in which the call may be proposed; undefined if it follows the leader. */
+  readonly #term: number | undefined;
   #command: Uint8Array;
   /** Command level that `#command` is encoded for. If the members turn out to support less, the call is encoded again. */
   #encodedFor: number;
@@ -91,8 +93,14 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   #timer: TimerHandle | null = null;
   #forwarding: AbortController | null = null;
 
-  constructor(call: BoundedCall<T>, options: ProposedCallOptions<T>, parts: GroupParts) {
+  constructor(
+    call: BoundedCall<T>,
+    options: ProposedCallOptions<T>,
+    parts: GroupParts,
+    term?: number,
+  ) {
     this.#call = call;
+    this.#term = term;
     this.#options = options;
     this.#parts = parts;
     this.#encodedFor = parts.proposals.knownLevel;
@@ -106,6 +114,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     const command = this.#command;
     if (call.isOver) return;
     const { term, leaderReplicaId } = this.#parts.applyLoop;
+    if ((this.#term ?? term) !== term) return call.reject(this.timedOut());
     const hasLeader = term !== null || leaderReplicaId !== 0;
     if (hasLeader && this.#parts.isCluster && this.#parts.applyLoop.isFounding)
       return this.#retry();

@@ -64,6 +64,8 @@ type Run = Pick<ActiveRun, keyof KeptRun | "workflowName" | "workflowVersion">;
 export class RetentionScan {
   /** Number of runs that this node has deleted early, for the metrics. */
   deletedEarly = 0;
+  /** Returns the machine time at which expiry stands still, because calls from then on may still be repeated. */
+  standsAt = (): number => Infinity;
   readonly stored: StoredRetention;
   readonly #options: RetentionScanOptions;
   /** The retention in force at the latest scan. */
@@ -169,7 +171,7 @@ export class RetentionScan {
         now,
       );
     const { endedRuns } = machine();
-    const machineTime = this.#options.machineTimeNow();
+    const machineTime = Math.min(this.#options.machineTimeNow(), this.standsAt());
     // Without a mark that is old enough, this node cannot tell the real age of request ids, so 0 lets none of them expire.
     const repeatedBefore = this.#newestExpiredMark()?.machineTime ?? 0;
     const isOverLimit = endedRuns > retention.endedRunsMax;

@@ -1,0 +1,318 @@
+/**
+ * InboxDrain delivers the rows of the inbox while this node leads: it takes a batch, makes ordinary calls, and deletes the rows.
+ *
+ * A row has its effect once, wherever a leader dies or freezes:
+ * - Its call has the row's request id. That changes only after a definite failure, and only in the term that took the row last.
+ * - A row is marked as taken before its call. Retention stands still at the earliest mark, so the state remembers the request id. Older
+ *   releases do not read the marks, so rows wait until all members do.
+ * - A call is made only in the term that took the row, and has no timeout. Its outcome is known unless that term ends.
+ * - A row that fails is looked up in the state, because an earlier leader may have delivered it.
+ *
+ * Rows with the same *order key*, usually the workflow id, are delivered one after the other. A row whose predecessor is not settled yet
+ * is put back to wait, so that a slow or blocked workflow id holds up no other. There is no cursor, because a lower id can commit later,
+ * and no notification, because PostgreSQL commits transactions that notify one at a time.
+ */
+import { PayloadTooLargeError, type RaftworkError } from "../errors/index.ts";
+import { bodyBytesMax } from "../http/values.ts";
+import { LEVELS } from "../model/base/levels.ts";
+import { levelOfAll } from "../model/commands/members.ts";
+import { failureOf } from "../model/failure.ts";
+import { redactError } from "../model/redaction.ts";
+import type { TimerHandle } from "../util/scheduler.ts";
+import {
+  type CallingLeader,
+  decodeRow,
+  type InboxCall,
+  isDelivered,
+  makeCall,
+} from "./inbox-call.ts";
+import {
+  asciiJson,
+  BATCH_ROWS,
+  type InboxTable,
+  type Setback,
+  type TakenRow,
+} from "./inbox-table.ts";
+import { type Dependencies, Job } from "./job.ts";
+
+/** Intervals between passes, by the time since the last row, in ms. Afterwards there is one for each heartbeat. */
+const POLLS = [
+  { withinMs: 1000, everyMs: 20 },
+  { withinMs: 60_000, everyMs: 100 },
+];
+/** Interval at which the marks are read, in ms. */
+const CHECK_MS = 5000;
+/** Interval of equal warnings, and of the search for rows whose predecessor an application has deleted, in ms. */
+const RARELY_MS = 60_000;
+/** Limits on the rows that are taken and not settled. The bytes are a share of `inFlightBytesMax`. */
+const TAKEN_ROWS_MAX = 4 * BATCH_ROWS;
+const TAKEN_BYTES_SHARE = 1 / 8;
+const MESSAGE_LENGTH_MAX = 2000;
+/** Errors after which a row waits, besides the retryable ones. */
+const PASSING = [
+  "ERR_WORKFLOW_NOT_REGISTERED",
+  "ERR_TYPE_NOT_REGISTERED",
+  "ERR_HISTORY_LIMIT",
+  "ERR_REMOTE_CALL",
+];
+
+interface InboxDrainParts extends Dependencies, Omit<CallingLeader, "term"> {
+  readonly table: InboxTable;
+}
+
+interface Delivery {
+  readonly row: TakenRow;
+  readonly call: InboxCall;
+}
+
+/** The drain of one node. */
+export class InboxDrain {
+  readonly #parts: InboxDrainParts;
+  readonly #job: Job;
+  #current: TermDrain | null = null;
+  #timer: TimerHandle | null = null;
+
+  constructor(parts: InboxDrainParts) {
+    this.#parts = parts;
+    this.#job = new Job("inbox", parts, () => this.#pass());
+  }
+
+  /** The machine time at which retention has to stand still: 0 until this leader has read the marks. */
+  get takenAt(): number {
+    return this.#current?.isCurrent === true ? this.#current.takenAt : 0;
+  }
+
+  /** Requests a pass. */
+  wake(): void {
+    if (this.#parts.group.leads) this.#job.wake();
+  }
+
+  /** Starts no more passes, and resolves when the current one has ended. */
+  stop(): Promise<void> {
+    if (this.#timer !== null) this.#parts.scheduler.clearTimeout(this.#timer);
+    return this.#job.stop();
+  }
+
+  /** Stops, and settles the rows whose outcome is known. If that fails, the next leader does it. */
+  async close(): Promise<void> {
+    await this.stop();
+    await this.#current?.settle().catch(() => null);
+  }
+
+  async #pass(): Promise<void> {
+    const { group, scheduler } = this.#parts;
+    const { dispatchTerm: term } = group.callContext.parts.applyLoop;
+    if (term === null || group.hold !== null || group.callContext.isClosed) return;
+    if (this.#current?.isCurrent !== true) this.#current = new TermDrain({ ...this.#parts, term });
+    const drain = this.#current;
+    const poll = POLLS.find(({ withinMs }) => scheduler.now() - drain.activeAt < withinMs);
+    if (this.#timer !== null) scheduler.clearTimeout(this.#timer);
+    this.#timer = poll ? scheduler.setTimeout(() => this.wake(), poll.everyMs) : null;
+    await drain.pass();
+    if (poll !== POLLS[0] && drain.hasRows) this.wake();
+  }
+}
+
+/** The work of one term. Its passes do not overlap; the calls run beside them. */
+class TermDrain {
+  /** No row has an earlier mark. */
+  takenAt = 0;
+  /** The monotonic time at which this term last had rows. */
+  activeAt = -Infinity;
+  readonly #parts: InboxDrainParts & CallingLeader;
+  /** The rows that are taken and not settled, with their order keys. An unreadable row has none. */
+  readonly #taken = new Map<TakenRow, string | null>();
+  readonly #outcomes: { row: TakenRow; setback: Setback | null }[] = [];
+  /** Order keys of settled rows, whose next rows may be waiting. */
+  readonly #settledKeys = new Set<string | null | undefined>();
+  #hasWaiting = false;
+  /** The workflows for which rows were last made ready. */
+  #deployed: ReadonlySet<string> = new Set();
+  /** The monotonic time until which rows are taken without another check. */
+  #checkedUntil = -Infinity;
+  readonly #rarelyAt = new Map<string, number>();
+
+  constructor(parts: InboxDrainParts & CallingLeader) {
+    this.#parts = parts;
+  }
+
+  get isCurrent(): boolean {
+    const { isClosed, parts } = this.#parts.group.callContext;
+    return !isClosed && parts.applyLoop.dispatchTerm === this.#parts.term;
+  }
+
+  get hasRows(): boolean {
+    return this.#taken.size > 0;
+  }
+
+  async pass(): Promise<void> {
+    const { table, scheduler } = this.#parts;
+    if (scheduler.now() >= this.#checkedUntil && !(await this.#check())) return;
+    await this.settle();
+    const busy = new Set<unknown>(this.#taken.values());
+    if (this.#hasWaiting) {
+      const free = [...this.#settledKeys].filter((key): key is string => !!key && !busy.has(key));
+      this.#deployed = deployedIn(this.#parts.group);
+      await table.wake([...this.#deployed], free);
+    }
+    this.#settledKeys.clear();
+    const byKey = await this.#take();
+    const waiting = byKey.size > 0 ? await table.firstWaiting([...byKey.keys()]) : null;
+    for (const [key, deliveries] of byKey) {
+      for (const { row } of deliveries) this.#taken.set(row, key);
+      const beforeId = busy.has(key) ? 0 : (waiting?.get(key) ?? Infinity);
+      this.#deliver(key, deliveries, beforeId).catch(this.#parts.onFatal);
+    }
+    if (this.hasRows) this.activeAt = scheduler.now();
+  }
+
+  /** Writes the known outcomes to the table. */
+  async settle(): Promise<void> {
+    const { length } = this.#outcomes;
+    await this.#parts.table.settle(this.#parts.term, this.#outcomes.slice());
+    for (const { row, setback } of this.#outcomes.splice(0, length)) {
+      this.#hasWaiting ||= setback?.key !== undefined;
+      this.#settledKeys.add(this.#taken.get(row));
+      this.#taken.delete(row);
+    }
+  }
+
+  /** Reads the marks. Returns true if rows can be delivered. */
+  async #check(): Promise<boolean> {
+    const { table, group, scheduler } = this.#parts;
+    const use = await table.probe();
+    if (use === "unused") this.takenAt = Infinity;
+    if (use === "denied") {
+      const fix = "run the statements of `raftwork postgres sql --grant USER`";
+      this.#warn({ fix }, "this node may not use the inbox; its rows wait, and no run expires");
+    }
+    if (use !== "used") return false;
+    const { takenAt, hasReady, hasWaiting } = await table.overview();
+    this.takenAt = takenAt ?? Infinity;
+    this.#hasWaiting = hasWaiting;
+    if (levelOfAll(group.members().members) < LEVELS.inbox) {
+      if (hasReady) this.#warn({}, "the rows of the inbox wait until all members are upgraded");
+      return false;
+    }
+    if (hasWaiting && this.#isDue("search")) await table.wakeFirsts();
+    this.#checkedUntil = scheduler.now() + CHECK_MS;
+    return true;
+  }
+
+  /** Takes a batch, and returns its readable rows by order key. */
+  async #take(): Promise<Map<string, Delivery[]>> {
+    const { table, group, term } = this.#parts;
+    const { payloadBytesMax, inFlightBytesMax } = group.callContext.parts;
+    const byKey = new Map<string, Delivery[]>();
+    const taken = [...this.#taken.keys()];
+    const takenBytes = taken.reduce((sum, { bytes }) => sum + bytes, 0);
+    const bytesMax = Math.ceil(inFlightBytesMax * TAKEN_BYTES_SHARE) - takenBytes;
+    if (taken.length >= TAKEN_ROWS_MAX || bytesMax <= 0) return byKey;
+    const [machineTime, limitBytes] = [group.machineTimeNow(), bodyBytesMax(payloadBytesMax)];
+    const exceptIds = taken.map(({ id }) => id);
+    const rows = await table.take({
+      term,
+      machineTime,
+      exceptIds,
+      bytesMax,
+      bodyBytesMax: limitBytes,
+    });
+    if (rows.length > 0) this.takenAt = Math.min(this.takenAt, machineTime);
+    for (const row of rows) {
+      try {
+        if (row.body === null)
+          throw new PayloadTooLargeError({ field: "the body", limitBytes, actualBytes: row.bytes });
+        const call = decodeRow(row.workflowId, row.body);
+        const key = orderKeyOf({ row, call });
+        if (!byKey.has(key)) byKey.set(key, []);
+        byKey.get(key)?.push({ row, call });
+      } catch (error) {
+        this.#taken.set(row, null);
+        this.#failed(row, null, () => this.#reported(row, error, {}));
+      }
+    }
+    return byKey;
+  }
+
+  /** Delivers the rows of one order key until one has to wait. Those after `beforeId` wait for an earlier row. */
+  async #deliver(key: string, deliveries: readonly Delivery[], beforeId: number): Promise<void> {
+    let isBlocked = false;
+    for (const { row, call } of deliveries) {
+      if (isBlocked || row.id > beforeId) {
+        this.#failed(row, call, () => ({ key }));
+        continue;
+      }
+      try {
+        await makeCall(row, call, this.#parts);
+        this.#outcomes.push({ row, setback: null });
+      } catch (error) {
+        const setback = () => this.#reported(row, error, this.#waitAfter(error, call, key));
+        isBlocked = this.#failed(row, call, setback)?.key !== undefined;
+      }
+    }
+  }
+
+  /** Records the outcome of a row that this leader has not delivered. After the term it is unknown, and left to the next leader. */
+  #failed(row: TakenRow, call: InboxCall | null, why: () => Setback): Setback | null {
+    if (!this.isCurrent) return null;
+    const setback = isDelivered(row, call, this.#parts) ? null : why();
+    this.#outcomes.push({ row, setback });
+    return setback;
+  }
+
+  /** Returns what a row waits for after an error; nothing if it is refused. */
+  #waitAfter(error: unknown, call: InboxCall, key: string): Setback {
+    const { code, retryable } = Object(error) as RaftworkError;
+    if (!retryable && !PASSING.includes(code)) return {};
+    // The run of a signal may end without its workflow coming back.
+    if (code !== "ERR_WORKFLOW_NOT_REGISTERED" || call.type === "signal") return { key };
+    const needs = asciiJson([call.workflow, call.options.version]);
+    // A member may have published a workflow that it does not serve.
+    return this.#deployed.has(needs) ? { key } : { key, needs };
+  }
+
+  /** Logs an error, and adds it to a setback. */
+  #reported({ id, workflowId }: TakenRow, error: unknown, { key, needs }: Setback): Setback {
+    const { redactErrors = true } = this.#parts.group.callContext.parts.settings;
+    const failure = failureOf(redactErrors ? redactError(error) : error);
+    const [code, message] = [
+      failure.code || failure.name,
+      failure.message.slice(0, MESSAGE_LENGTH_MAX),
+    ];
+    const text = key === undefined ? "a row of the inbox was refused" : "a row of the inbox waits";
+    this.#warn({ id, workflowId, code, reason: message, fix: "see `raftwork inbox list`" }, text);
+    return { key, needs, error: asciiJson({ code, message }) };
+  }
+
+  #warn(fields: Readonly<Record<string, unknown>>, message: string): void {
+    if (this.#isDue(`${message} ${String(fields["code"])}`))
+      this.#parts.logger.warn(fields, message);
+  }
+
+  /** True at most once a minute for each name. */
+  #isDue(name: string): boolean {
+    const now = this.#parts.scheduler.now();
+    if (now < (this.#rarelyAt.get(name) ?? -Infinity) + RARELY_MS) return false;
+    this.#rarelyAt.set(name, now);
+    return true;
+  }
+}
+
+/** Starts that a debounce merges by their key keep their order too. Other starts without a workflow id have none. */
+function orderKeyOf({ row, call }: Delivery): string {
+  const isMerged = call.type === "start" && call.options.debounce !== undefined;
+  const key = call.workflowId ?? (isMerged ? [call.workflow, call.options.queueKey] : row.id);
+  // An entry of an index is limited to about 2,700 bytes.
+  return asciiJson(key).slice(0, 2000);
+}
+
+/** Returns the values of `needs` that a member meets. */
+function deployedIn(group: CallingLeader["group"]): Set<string> {
+  const published = group
+    .members()
+    .members.flatMap(({ nodeId }) => group.published(nodeId)?.workflows ?? []);
+  const all = [...group.callContext.parts.registry.published(), ...published];
+  return new Set(
+    all.flatMap(({ name, versions }) => [null, ...versions].map((one) => asciiJson([name, one]))),
+  );
+}

@@ -1,0 +1,282 @@
+/**
+ * `inbox`: starts and signals as rows in the caller's transaction. Each call is one statement with one text parameter, and reads nothing,
+ * so it works through any library and needs only the privilege to insert.
+ */
+import { randomUUID } from "node:crypto";
+import type { KnownName, Named } from "../api/client.ts";
+import {
+  type AnyWorkflow,
+  definitionDetails,
+  type InputOf,
+  type SignalsOf,
+} from "../api/definition.ts";
+import { checkInterceptors, collectMetadata, type Interceptor } from "../api/interceptors.ts";
+import { type SignalInput, signalRequest } from "../api/message-requests.ts";
+import { decodeMetadata } from "../api/metadata.ts";
+import { describeValue, optionsObject } from "../api/options.ts";
+import type { SignalOfStart, SignalOptions, StartArgs, StartOptions } from "../api/run.ts";
+import {
+  type StartableWorkflow,
+  type StartInput,
+  startChoices,
+  startOptions,
+  startRequest,
+} from "../api/start-request.ts";
+import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
+import type { ExactValue } from "../http/answers.ts";
+import { exactOf } from "../http/values.ts";
+import { PAYLOAD_BYTES_MAX } from "../model/base/limits.ts";
+import { assertWellFormed } from "../model/base/names.ts";
+import { encodeChecked } from "../model/values/payload-codec.ts";
+import { type ByteSize, bytesOf } from "../util/byte-text.ts";
+import { silentLogger } from "../util/logger.ts";
+import { isThenable } from "../util/thenable.ts";
+import { activeTracing } from "../workflow/execution/tracing.ts";
+import { checkSchema, quoted } from "./schema.ts";
+
+/** Options of `inbox`. */
+export interface InboxOptions {
+  /** The `schema` of `postgresLog`. @defaultValue "raftwork" */
+  schema?: string | undefined;
+  /** Their `metadata` functions are called for each start. Those of the nodes are not. @defaultValue none */
+  interceptors?: readonly Interceptor[] | undefined;
+  /** The `payloadBytesMax` of the nodes. @defaultValue 1 MiB */
+  payloadBytesMax?: ByteSize | undefined;
+}
+
+/** A transaction or a pool: an object with `query`, as in `pg` and TypeORM, or a template tag that executes its statement. */
+export type InboxTransaction =
+  | { query(text: string, values: string[]): PromiseLike<unknown> }
+  | ((strings: TemplateStringsArray, value: string) => PromiseLike<unknown>);
+
+/** A start that was inserted. */
+export interface InboxStart {
+  /** Empty for a start that is debounced by its `queueKey`, because its run is not known yet. */
+  readonly workflowId: string;
+}
+
+type OptionsOf<W extends AnyWorkflow> = StartOptions & SignalOfStart<SignalsOf<W>>;
+
+/** Inserts starts and signals, which take effect once after the transaction has committed. Errors of the database pass through unchanged. */
+export interface Inbox {
+  /**
+   * Inserts a start. With a definition, the input is validated first; with a name, only at its delivery.
+   * @throws {ValidationError} @throws {InvalidArgumentError} @throws {PayloadTooLargeError} before anything is inserted.
+   */
+  startWorkflow<W extends AnyWorkflow | KnownName>(
+    tx: InboxTransaction,
+    workflow: W,
+    ...args: StartArgs<InputOf<Named<W>>, OptionsOf<Named<W>>>
+  ): Promise<InboxStart>;
+  /** Inserts many starts with one statement. If one is invalid, it throws that error with the start's `index`, and inserts none. */
+  startWorkflows<W extends AnyWorkflow | KnownName>(
+    tx: InboxTransaction,
+    workflow: W,
+    starts: readonly ({ input?: InputOf<Named<W>> } & OptionsOf<Named<W>>)[],
+  ): Promise<InboxStart[]>;
+  /** Inserts a signal for the run that has the workflow id at its delivery. It is refused if there is no active one. */
+  signal(
+    tx: InboxTransaction,
+    workflowId: string,
+    ...signal: [name: string, payload?: unknown, options?: SignalOptions]
+  ): Promise<void>;
+}
+
+interface Settings {
+  readonly schema: string;
+  readonly interceptors: readonly Interceptor[];
+  readonly limitBytes: number;
+}
+
+/** A row. Neither column has a tab or a line break, so those separate them in the parameter. */
+interface Row extends InboxStart {
+  readonly body: string;
+}
+
+/** Limit on the bodies of one call. A string cannot be much longer. */
+const STATEMENT_BYTES_MAX = 256 * 1024 * 1024;
+/** Stands in for a definition that only the nodes have. */
+const UNKNOWN = { input: undefined, queue: { name: "" } };
+
+/**
+ * Returns the inbox of a cluster whose log is in PostgreSQL. It connects to nothing, and works while no node runs.
+ * @throws {InvalidArgumentError} for an unknown option or a value out of range.
+ *
+ * @example
+ * ```ts
+ * const { workflowId } = await inbox().startWorkflow(pool, "ship", { order: 7 });
+ * ```
+ */
+export function inbox(options?: InboxOptions): Inbox {
+  const known = ["schema", "interceptors", "payloadBytesMax"];
+  const { payloadBytesMax = PAYLOAD_BYTES_MAX, ...given } = optionsObject("inbox", options, {
+    known,
+  });
+  const limitBytes = bytesOf(payloadBytesMax);
+  if (!Number.isSafeInteger(limitBytes) || limitBytes < 1) {
+    refuse(
+      "inbox.payloadBytesMax",
+      'bytes, or a size such as "4MiB"',
+      describeValue(payloadBytesMax),
+    );
+  }
+  const schema = checkSchema("inbox.schema", given.schema);
+  const interceptors = checkInterceptors("inbox.interceptors", given.interceptors);
+  const settings = { schema, interceptors, limitBytes };
+  return {
+    startWorkflow: async (tx, workflow, ...[input, start]: unknown[]) => {
+      const insert = inserter(tx, schema);
+      const row = await startRow(workflow, input, start as StartInput, settings);
+      await insert([row]);
+      return { workflowId: row.workflowId };
+    },
+    startWorkflows: async (tx, workflow, starts) => {
+      const insert = inserter(tx, schema);
+      const rows = await startRows(workflow, starts, settings);
+      if (rows.length > 0) await insert(rows);
+      return rows.map(({ workflowId }) => ({ workflowId }));
+    },
+    signal: async (tx, workflowId, ...[name, payload, more]) => {
+      const insert = inserter(tx, schema);
+      assertWellFormed(workflowId, "signal: workflowId");
+      const { signalId } = optionsObject("signal", more, { known: ["signalId"] });
+      const checks = { call: "signal", workflowName: "", definition: undefined, limitBytes };
+      const request = await signalRequest({ name, payload, signalId }, checks);
+      const [values, sent] = inOneForm([request.payload]);
+      await insert([
+        { workflowId, body: JSON.stringify({ signal: { name, payload: sent, signalId }, values }) },
+      ]);
+    },
+  };
+}
+
+function inserter(tx: InboxTransaction, schema: string): (rows: readonly Row[]) => Promise<void> {
+  const expected =
+    "an object with query(text, values), or a tag that executes its statement, such as (...a) => tx.execute(sql(...a))";
+  if (typeof tx !== "function" && typeof tx?.query !== "function")
+    refuse("inbox: tx", expected, describeValue(tx));
+  const parts = [
+    `insert into ${quoted(schema)}.inbox (workflow_id, body) select nullif(split_part(line, chr(9), 1), ''), split_part(line, chr(9), 2)::json from unnest(string_to_array(`,
+    "::text, chr(10))) with ordinality as given(line, place) order by place",
+  ];
+  return async (rows) => {
+    const lines = rows.map(({ workflowId, body }) => `${workflowId}\t${body}`).join("\n");
+    const result: unknown =
+      typeof tx === "function"
+        ? tx(Object.assign([...parts], { raw: parts }), lines)
+        : tx.query(parts.join("$1"), [lines]);
+    // A tag that only builds a statement would lose the rows without an error.
+    if (!isThenable(result)) refuse("inbox: tx", expected, "one that returns no promise");
+    await result;
+  };
+}
+
+async function startRows(
+  workflow: AnyWorkflow | string,
+  starts: unknown,
+  settings: Settings,
+): Promise<Row[]> {
+  const field = "startWorkflows: starts";
+  if (!Array.isArray(starts)) refuse(field, "an array", describeValue(starts));
+  const rows: Row[] = [];
+  let actualBytes = 0;
+  for (const [index, start] of [...(starts as unknown[])].entries()) {
+    if (typeof start !== "object" || start === null) {
+      refuse(`${field}[${index}]`, "an object such as { input }", describeValue(start));
+    }
+    const { input, ...options } = start as StartInput & { input?: unknown };
+    const row = await startRow(workflow, input, options, settings).catch((error: unknown) => {
+      throw Object.assign(Object(error) as Error, { index });
+    });
+    rows.push(row);
+    actualBytes += Buffer.byteLength(row.body);
+    if (actualBytes > STATEMENT_BYTES_MAX) {
+      throw new PayloadTooLargeError({ field, limitBytes: STATEMENT_BYTES_MAX, actualBytes });
+    }
+  }
+  return rows;
+}
+
+/** Checks a start as a node does. The row gets the values as they were passed, so that a schema transforms them only once. */
+async function startRow(
+  workflow: AnyWorkflow | string,
+  input: unknown,
+  given: StartInput | undefined,
+  { interceptors, limitBytes }: Settings,
+): Promise<Row> {
+  const options = startOptions(given, input);
+  const isNamed = typeof workflow === "string";
+  for (const key of ["callTimeout", "abortSignal", "version"] as const) {
+    if (options[key] === undefined || (key === "version" && isNamed)) continue;
+    const expected = key === "version" ? "omitted with a definition" : "omitted in the inbox";
+    refuse(`startWorkflow.${key}`, expected, describeValue(options[key]));
+  }
+  const { name, version } = isNamed
+    ? { name: workflow, version: options.version }
+    : { ...workflow };
+  assertWellFormed(name, "startWorkflow: the workflow");
+  const definition = isNamed ? undefined : definitionDetails(workflow);
+  const choices = startChoices(options, limitBytes, collectMetadata(interceptors, undefined));
+  const { signal, ifRunning, ifClosed, queueKey, priority } = options;
+  const { debounce } = choices.timing;
+  const [values, sentInput, attributes, memo, payload] = inOneForm([
+    encodeChecked(input, { field: "input", limitBytes }).payload,
+    choices.attributes,
+    choices.memo,
+    signal && encodeChecked(signal.payload, { field: "signal.payload", limitBytes }).payload,
+  ]);
+  const body = JSON.stringify({
+    workflow: name,
+    version,
+    input: sentInput,
+    signal: signal && ({ ...signal, payload } satisfies SignalInput),
+    ifRunning,
+    ifClosed,
+    runTimeout: choices.runTimeoutMs,
+    startDelay: choices.startDelayMs || undefined,
+    queueKey,
+    priority,
+    debounce: debounce ? { wait: debounce.debounceMs, maxWait: debounce.debounceMaxMs } : undefined,
+    attributes,
+    memo,
+    metadata: choices.metadata && decodeMetadata(choices.metadata),
+    values,
+    trace: activeTracing(silentLogger)?.activeHeaders(),
+  });
+  const { input: schema, queue } = definition ?? UNKNOWN;
+  const checked: StartableWorkflow = {
+    name,
+    version: 0,
+    input: schema,
+    queue,
+    runTimeoutMs: 0,
+    retentionMs: null,
+  };
+  const { workflowId } = await startRequest(checked, input, {
+    choices,
+    signal:
+      signal &&
+      (await signalRequest(signal, {
+        call: "startWorkflow.signal",
+        workflowName: name,
+        definition,
+        limitBytes,
+      })),
+    payloadBytesMax: limitBytes,
+    uuid: () => (debounce ? "" : randomUUID()),
+  });
+  return { workflowId, body };
+}
+
+/** Returns payloads as plain JSON if none of them needs the exact form, after the name of the form. */
+function inOneForm(
+  payloads: readonly (Uint8Array | undefined)[],
+): [form: "exact" | undefined, ...values: unknown[]] {
+  const values = payloads.map((one) => one && (exactOf(one) as ExactValue | undefined));
+  const isPlain = values.every((one) => one === undefined || Object.keys(one).length === 1);
+  return isPlain ? [undefined, ...values.map((one) => one?.json)] : ["exact", ...values];
+}
+
+function refuse(field: string, expected: string, found: string): never {
+  throw new InvalidArgumentError({ field, expected, found });
+}
