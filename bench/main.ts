@@ -17,6 +17,7 @@ import { compare, type Figure, print, readFigures } from "./figures.ts";
 import { measureGraphPage } from "./graph-page.ts";
 import { measureGrowingVariable } from "./growing-variable.ts";
 import { runHistory } from "./history.ts";
+import { measureInbox } from "./inbox.ts";
 import { measureLargeBurst } from "./large-burst.ts";
 import { measureLargeValues, measureRecords } from "./large-values.ts";
 import { measureLeaders } from "./leaders.ts";
@@ -50,6 +51,7 @@ Benchmarks (default: --workload W1 --nodes 1):
   --old-store 30000 [--keep FOLDER]           reads and writes of a node with that many realistic runs;
       [--parts reads,writes]                  FOLDER retains the store for the next call. Other parts: join,
       [--postgres URL]                        expiry, backup, and with a URL postgres-start and postgres-day
+  --inbox 100000 --postgres URL               from a commit to the first step, also beside that many waiting rows
   --deployments 5 [--postgres URL]            the longest pause in each of that many days of deployments
   --deleting 10000                            deleting that many runs
   --disk 5000                                 bytes on disk for one of that many ended runs
@@ -98,6 +100,7 @@ const { values, positionals } = parseArgs({
     "old-store": { type: "string" },
     keep: { type: "string" },
     postgres: { type: "string" },
+    inbox: { type: "string" },
     parts: { type: "string", default: "reads,writes" },
     queued: { type: "string" },
     signals: { type: "string" },
@@ -201,6 +204,7 @@ const SIZED = [
     min: 1,
     measure: (days: number) => measureDeployments(days, values.postgres),
   },
+  { option: "inbox", min: 1, measure: (rows: number) => measureInbox(rows, values.postgres) },
   { option: "deleting", min: 1, measure: measureDeleting },
   { option: "disk", min: 1, measure: measureDisk },
   { option: "queued", min: 2, measure: measureQueued },

@@ -42,6 +42,7 @@ export const GROUPS = {
   },
   "raftwork/testing": {
     "Start here": "TestRuntime TestRuntimeOptions",
+    "The inbox": "TestInbox TestInboxOptions",
     Mocks: "Mock* scriptedModel Scripted*",
     Clusters: "TestCluster TestClusterOptions RestartOptions",
     Replay: "recordHistory replayHistory ReplayReport ShownHistory",
@@ -71,6 +72,7 @@ export const GROUPS = {
   },
   "raftwork/postgres": {
     "The log in PostgreSQL": "postgresLog PostgresLogOptions",
+    "Starts from a transaction": "inbox Inbox*",
     "Transactions as steps": "transactions Transactions TransactionOptions",
   },
   "raftwork/config": {

@@ -615,13 +615,10 @@ export function addPostgresCommands(raftwork: Command): void {
       const { checkSchema, quoted } = await import("../postgres/schema.ts");
       const { stepsSql } = await import("../postgres/transactions.ts");
       const { LOG_TABLES } = await import("../postgres/tables.ts");
-      const { INBOX_TABLE } = await import("../postgres/inbox-table.ts");
+      const { inboxSql } = await import("../postgres/inbox-table.ts");
       const schema = quoted(checkSchema("--schema", flags.schema));
-      const log = (LOG_TABLES + INBOX_TABLE).replaceAll(
-        /^create .*?(table|index)/gm,
-        "$& if not exists",
-      );
-      const tables = `${stepsSql(flags.schema)}\n${log.replaceAll("raftwork.", `${schema}.`)}`;
+      const log = LOG_TABLES.replaceAll("table raftwork.", "table if not exists raftwork.");
+      const tables = `${stepsSql(flags.schema)}\n${log.replaceAll("raftwork.", `${schema}.`)}${inboxSql(schema)}`;
       process.stdout.write(`create schema if not exists ${schema};\n${tables}`);
       if (flags.grant === undefined) return;
       const names = tables.match(/(?<=table if not exists )\S+/g)?.join(", ");

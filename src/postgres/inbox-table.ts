@@ -8,30 +8,6 @@
 import type { InboxAdmin, InboxCount, InboxCounts, InboxFilter, InboxRow } from "../api/inbox.ts";
 import { type Database, DURABLY } from "./database.ts";
 
-/** The statements that create the table, in which `raftwork.` stands for the schema. */
-export const INBOX_TABLE: string = `-- Starts and signals that the leader has yet to deliver. Applications insert workflow_id and body.
-create table raftwork.inbox (
-  id bigint generated always as identity constraint raftwork_inbox_v1 primary key,
-  workflow_id text,
-  body json not null,
-  bytes integer generated always as (octet_length(body::text)) stored,
-  created_at timestamptz not null default statement_timestamp(),
-  status text not null default 'ready',
-  error json,
-  tries integer not null default 0,
-  request_id uuid not null default gen_random_uuid(),
-  term bigint not null default 0,
-  taken_at bigint,
-  order_key text collate "C",
-  needs text collate "C",
-  retry_at timestamptz
-);
-create index inbox_ready on raftwork.inbox ((id + 0)) where status = 'ready';
-create index inbox_order on raftwork.inbox (order_key, (id + 0)) where order_key is not null;
-create index inbox_needs on raftwork.inbox (needs, (id + 0)) where needs is not null;
-create index inbox_retry on raftwork.inbox (retry_at) where retry_at is not null;
-`;
-
 /** Rows that the leader takes at a time. At most half as many stop waiting meanwhile, so that new rows keep their share. */
 export const BATCH_ROWS = 500;
 /** Rows of one order key that stop waiting at a time. They are delivered one by one. */
@@ -125,6 +101,32 @@ interface Overview {
   readonly takenAt: number | null;
   readonly hasReady: boolean;
   readonly hasWaiting: boolean;
+}
+
+/** Returns the statements that create the table in a schema, whose name is quoted. */
+export function inboxSql(schema: string): string {
+  return `-- Starts and signals that the leader has yet to deliver. Applications insert workflow_id and body.
+create table if not exists ${schema}.inbox (
+  id bigint generated always as identity constraint raftwork_inbox_v1 primary key,
+  workflow_id text,
+  body json not null,
+  bytes integer generated always as (octet_length(body::text)) stored,
+  created_at timestamptz not null default statement_timestamp(),
+  status text not null default 'ready',
+  error json,
+  tries integer not null default 0,
+  request_id uuid not null default gen_random_uuid(),
+  term bigint not null default 0,
+  taken_at bigint,
+  order_key text collate "C",
+  needs text collate "C",
+  retry_at timestamptz
+);
+create index if not exists inbox_ready on ${schema}.inbox ((id + 0)) where status = 'ready';
+create index if not exists inbox_order on ${schema}.inbox (order_key, (id + 0)) where order_key is not null;
+create index if not exists inbox_needs on ${schema}.inbox (needs, (id + 0)) where needs is not null;
+create index if not exists inbox_retry on ${schema}.inbox (retry_at) where retry_at is not null;
+`;
 }
 
 /** Returns JSON that a database of any encoding can store. */

@@ -7,7 +7,7 @@ import {
 } from "../errors/index.ts";
 import { type Database, DURABLY } from "./database.ts";
 import { codeOf } from "./errors.ts";
-import { INBOX_TABLE } from "./inbox-table.ts";
+import { inboxSql } from "./inbox-table.ts";
 import { quoted } from "./schema.ts";
 
 const VERSION = 1;
@@ -145,7 +145,8 @@ async function createTables(database: Database, schema: string): Promise<void> {
 /** The inbox is optional, and no part of `VERSION`: a node whose user may not create it runs without it. */
 async function createInbox(database: Database, schema: string): Promise<void> {
   const [due] = await database.query(MAY_CREATE_INBOX, [schema]);
-  if (due !== undefined) await unless([...EXISTS, NO_FUNCTION], database.query(INBOX_TABLE));
+  if (due !== undefined)
+    await unless([...EXISTS, NO_FUNCTION], database.query(inboxSql(quoted(schema))));
 }
 
 /** Returns the statement's result, or null if it fails with one of the SQLSTATE codes. */

@@ -351,6 +351,11 @@ export class RunClient implements WorkflowClient {
     );
   }
 
+  /** @internal Returns a client whose starts have only the metadata of their options. */
+  withoutInterceptors(): RunClient {
+    return new RunClient({ ...this.#options, interceptors: undefined });
+  }
+
   /** @internal Returns a handle on the run that a request addresses. It needs no types. */
   runAt(target: RunTarget): RunHandle {
     assertWellFormed(target.workflowId, "getRun.workflowId");

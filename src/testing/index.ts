@@ -17,6 +17,8 @@ export {
 } from "./scripted-model.ts";
 /** Several nodes on virtual time, with crashes, partitions and disk faults. */
 export { type RestartOptions, TestCluster, type TestClusterOptions } from "./test-cluster.ts";
+/** Delivers the rows of the inbox to a test runtime. */
+export { TestInbox, type TestInboxOptions } from "./test-inbox.ts";
 /** A whole node on virtual time. */
 export { TestRuntime, type TestRuntimeOptions } from "./test-runtime.ts";
 export type { MockFn, MockOptions } from "./test-steps.ts";

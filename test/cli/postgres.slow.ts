@@ -193,6 +193,13 @@ test("example 27 books each payment once, however often it runs", async () => {
   expect(await run(env)).toEqual(endedWith(0, "9 payments, 3000 cents"));
 });
 
+test("example 44 ships only the order that was committed", async () => {
+  const env = { DATABASE_URL: await server.createDatabase() };
+  const ended = await launch(["--import", "tsx", "examples/44-inbox.ts"], env).ended;
+  expect(ended).toEqual(endedWith(0, "refused the chair\nshipped the lamp"));
+  expect(ended).not.toEqual(endedWith(0, "shipped the chair"));
+});
+
 test("health and the dashboard name an unreachable database, and recover with it", async () => {
   const log = postgresLog({ url: await server.createDatabase(), lease: "500ms" });
   await using runtime = await WorkflowRuntime.open({ log, logLevel: "silent" });

@@ -77,8 +77,10 @@ test("agents use the SDK's types, and load none of its code", async () => {
   expect(await packagesWith("ai.js")).toEqual(own);
 });
 
-test("importing raftwork/postgres does not load pg", async () => {
-  expect(await packagesWith("postgres.js")).not.toContain("pg");
+test("importing raftwork/postgres and using the inbox loads neither pg nor LevelDB", async () => {
+  const use = '({ inbox }) => inbox().startWorkflow(async () => {}, "ship")';
+  const loaded = await packagesWith("postgres.js", use);
+  expect(loaded.filter((name) => /^pg|level|grpc/.test(name))).toEqual([]);
 });
 
 test("a client loads no package, and protobufjs only to read a history", async () => {

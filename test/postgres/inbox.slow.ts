@@ -6,6 +6,7 @@ import { z } from "zod";
 import { defineWorkflow, signal, WorkflowRuntime } from "../../src/index.ts";
 import { inbox, postgresLog } from "../../src/postgres/index.ts";
 import { insideOf } from "../../src/runtime/workflow-runtime.ts";
+import { TestInbox, TestRuntime } from "../../src/testing/index.ts";
 import { PostgresServer, query } from "../support/postgres.ts";
 import { recordingLogger } from "../support/recording-logger.ts";
 import { range } from "../support/suite.ts";
@@ -283,4 +284,17 @@ test("a node whose user may not read the inbox says so, and delivers after the g
     .toContain("may not use the inbox");
   await pool.query(`grant select, update, delete on ${schema}.inbox to worker`);
   await expectLeft();
+});
+
+test("a test runtime gets the rows that a test has committed", async () => {
+  const { pool, schema, jobs, insert } = deployment();
+  await using runtime = await TestRuntime.open({ workflows: [collect] });
+  const rows = await TestInbox.open(runtime, { database: pool, schema });
+  await jobs.startWorkflow(pool, collect, 1, { workflowId: "list" });
+  const tx = await pool.connect();
+  await tx.query("begin");
+  await jobs.signal(tx, "list", "item", "uncommitted");
+  await insert("list", { signal: { name: "item", payload: "committed" } });
+  const [run] = await rows.deliver().finally(() => tx.release());
+  expect(await run.waitForCompletion()).toEqual(["committed"]);
 });

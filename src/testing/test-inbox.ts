@@ -1,0 +1,98 @@
+/** TestInbox delivers the rows of `inbox()` to a test runtime, when the test asks for it. */
+import { describeValue, optionsObject } from "../api/options.ts";
+import type { WorkflowRun } from "../api/run.ts";
+import { InvalidArgumentError } from "../errors/index.ts";
+import { checkSchema, quoted } from "../postgres/schema.ts";
+import { RunClient } from "../runtime/run-client.ts";
+import type { TestCluster } from "./test-cluster.ts";
+import type { TestRuntime } from "./test-runtime.ts";
+
+/** Options of a test inbox. */
+export interface TestInboxOptions {
+  /** The database of the test, such as a pool of `pg` or a PGlite. It gets the table. @defaultValue none: pass the test inbox as `tx` */
+  database?: { query(text: string): PromiseLike<{ rows: unknown[] }> } | undefined;
+  /** The `schema` of `inbox`. @defaultValue "raftwork" */
+  schema?: string | undefined;
+}
+
+type Row = { readonly workflow_id: string | null; readonly body: string };
+
+/**
+ * Takes the place of the leader in tests of an application that uses the inbox.
+ *
+ * @example
+ * ```ts
+ * const rows = await TestInbox.open(runtime, { database: pool });
+ * await inbox().startWorkflow(pool, processOrder, order);
+ * const [started] = await rows.deliver();
+ * ```
+ */
+export class TestInbox {
+  readonly #client: RunClient;
+  readonly #database: TestInboxOptions["database"];
+  readonly #table: string;
+  readonly #rows: Row[] = [];
+
+  private constructor(client: RunClient, database: TestInboxOptions["database"], table: string) {
+    this.#client = client;
+    this.#database = database;
+    this.#table = table;
+  }
+
+  /** Creates the table if there is a database. @throws {InvalidArgumentError} */
+  static async open(
+    runtime: TestRuntime | TestCluster,
+    options?: TestInboxOptions,
+  ): Promise<TestInbox> {
+    const { database, schema: name } = optionsObject("TestInbox.open", options, {
+      known: ["database", "schema"],
+    });
+    if (!(runtime instanceof RunClient))
+      refuse("TestInbox.open: runtime", "a TestRuntime or a TestCluster", runtime);
+    if (database !== undefined && typeof database?.query !== "function")
+      refuse("TestInbox.open.database", "an object with query(text)", database);
+    const schema = quoted(checkSchema("TestInbox.open.schema", name));
+    const { inboxSql } = await import("../postgres/inbox-table.ts");
+    const statements = `create schema if not exists ${schema};${inboxSql(schema)}`.split(";");
+    for (const statement of statements.slice(0, -1)) await database?.query(statement);
+    return new TestInbox(runtime.withoutInterceptors(), database, `${schema}.inbox`);
+  }
+
+  /** Makes this object a `tx` for a test without a database. It keeps the rows in memory, and takes no other statement. */
+  async query(text: string, values?: readonly string[]): Promise<void> {
+    if (!/^insert into \S+\.inbox .* from unnest/.test(text))
+      refuse("TestInbox.query", "a statement of inbox()", text);
+    for (const line of values?.[0]?.split("\n") ?? []) {
+      const [workflowId, body = ""] = line.split("\t");
+      this.#rows.push({ workflow_id: workflowId || null, body });
+    }
+  }
+
+  /**
+   * Delivers the committed rows in order, and returns a handle on the run of each. Rejects with the error of a row that would wait or be
+   * refused; the next call continues after that row.
+   */
+  async deliver(): Promise<WorkflowRun[]> {
+    const { decodeRow } = await import("../postgres/inbox-call.ts");
+    const take = `with taken as (delete from ${this.#table} returning *) select workflow_id, body::text from taken order by id`;
+    for (const row of (await this.#database?.query(take))?.rows ?? []) this.#rows.push(row as Row);
+    const runs: WorkflowRun[] = [];
+    for (let row = this.#rows.shift(); row !== undefined; row = this.#rows.shift()) {
+      const call = decodeRow(row.workflow_id, row.body);
+      if (call.type === "start") {
+        runs.push(
+          (await this.#client.startWith(call.workflow, call.input, call.options)) as WorkflowRun,
+        );
+      } else {
+        const run = this.#client.getRun(call.workflowId);
+        await run.signal(call.signal.name, call.signal.payload, { signalId: call.signal.signalId });
+        runs.push(run);
+      }
+    }
+    return runs;
+  }
+}
+
+function refuse(field: string, expected: string, value: unknown): never {
+  throw new InvalidArgumentError({ field, expected, found: describeValue(value) });
+}

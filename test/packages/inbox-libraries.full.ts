@@ -1,0 +1,97 @@
+/**
+ * Goal: the inbox follows the commit and the rollback of each library that the guide names, with a user who may only insert. Method: the
+ * packed package is installed next to the libraries, and a typed program uses them on a real server.
+ */
+import { join } from "node:path";
+import { defineWorkflow, WorkflowRuntime } from "raftwork";
+import { postgresLog } from "raftwork/postgres";
+import { expect, onTestFinished, test } from "vitest";
+import { root } from "../examples/programs.ts";
+import { PostgresServer, postgresProgram, query } from "../support/postgres.ts";
+import { EVENTUALLY } from "../support/waiting.ts";
+import { Project } from "./project.ts";
+
+const TEXT = "it's $1 ? \\ \0 é";
+const PROGRAM = `
+import { sql as drizzleSql } from "drizzle-orm";
+import { drizzle } from "drizzle-orm/node-postgres";
+import { Kysely, PostgresDialect, sql } from "kysely";
+import { Pool } from "pg";
+import postgres from "postgres";
+import { type InboxTransaction, inbox } from "raftwork/postgres";
+import { DataSource } from "typeorm";
+
+const url = process.argv[2];
+const pool = new Pool({ connectionString: url });
+const source = await new DataSource({ type: "postgres", url }).initialize();
+const tagged = postgres(url);
+const kysely = new Kysely({ dialect: new PostgresDialect({ pool }) });
+const libraries: Record<string, (use: (tx: InboxTransaction) => Promise<void>) => Promise<unknown>> = {
+  pg: async (use) => {
+    const tx = await pool.connect();
+    await tx.query("begin");
+    await use(tx).then(() => tx.query("commit"), () => tx.query("rollback"));
+    tx.release();
+  },
+  drizzle: (use) => drizzle(pool).transaction((tx) => use((...a) => tx.execute(drizzleSql(...a)))),
+  kysely: (use) => kysely.transaction().execute((tx) => use((...a) => sql(...a).execute(tx))),
+  typeorm: (use) => source.transaction(use),
+  postgres: (use) => tagged.begin(use),
+};
+for (const [name, transaction] of Object.entries(libraries)) {
+  const write = async (tx: InboxTransaction, workflowId: string) => {
+    await inbox().startWorkflow(tx, "echo", null, { workflowId });
+    await inbox().signal(tx, workflowId, "say", ${JSON.stringify(TEXT)});
+  };
+  await transaction((tx) => write(tx, name));
+  await transaction((tx) => write(tx, name + " undone").then(() => Promise.reject(new Error("undo")))).catch((error) => {
+    if (error.message !== "undo") throw error;
+  });
+}
+await Promise.all([pool.end(), source.destroy(), tagged.end()]);
+`;
+const echo = defineWorkflow({ name: "echo", version: 1 }, async (ctx) => ctx.waitForSignal("say"));
+
+test("each library starts and signals a run only if it commits", async () => {
+  const project = await Project.install(
+    "@types/node@20.19.43",
+    "@types/pg@8.23.1",
+    "pg@8.23.1",
+    "drizzle-orm@0.45.4",
+    "kysely@0.29.10",
+    "postgres@4.4.0",
+    "typeorm@1.1.4",
+  );
+  onTestFinished(() => project.remove());
+  await using server = await PostgresServer.start({ fsync: "off" });
+  const psql = (url, text) => project.run(postgresProgram("psql"), url, "-c", text);
+  const as = (user) => server.url().replace("test@", `${user}@`);
+  await psql(server.url(), "create role web login; create role worker login");
+  await psql(server.url(), await project.run("raftwork", "postgres", "sql", "--grant", "worker"));
+  await psql(
+    server.url(),
+    "grant usage on schema raftwork to web; grant insert (workflow_id, body) on raftwork.inbox to web",
+  );
+
+  await project.write({ "web.mts": PROGRAM });
+  const compiler = join(root, "node_modules/typescript-native/bin/tsc");
+  const flags = ["--strict", "--skipLibCheck", "--module", "nodenext", "--types", "node"];
+  await project.run(process.execPath, compiler, ...flags, "web.mts");
+  await project.run(process.execPath, "web.mjs", as("web"));
+  const body = JSON.stringify({ workflow: "echo", signal: { name: "say", payload: TEXT } });
+  const insert = (id) =>
+    `insert into raftwork.inbox (workflow_id, body) values ('${id}', $$${body}$$)`;
+  await psql(as("web"), insert("psql"));
+  await psql(as("web"), `begin; ${insert("psql undone")}; rollback`);
+
+  await using runtime = await WorkflowRuntime.open({
+    log: postgresLog({ url: as("worker") }),
+    workflows: [echo],
+  });
+  await expect
+    .poll(() => query(server.url(), "select * from raftwork.inbox"), EVENTUALLY)
+    .toEqual([]);
+  const ids = (await runtime.listRuns()).runs.map(({ workflowId }) => workflowId);
+  expect(ids.toSorted()).toEqual(["drizzle", "kysely", "pg", "postgres", "psql", "typeorm"]);
+  for (const id of ids) expect(await runtime.getRun(id).waitForCompletion()).toBe(TEXT);
+}, 900_000);
