@@ -2,6 +2,7 @@
 import { type Command, Option } from "commander";
 import type { ServerFlags } from "./api-client.ts";
 import type { AuditFlags } from "./audit.ts";
+import type { CancelFlags } from "./cancel.ts";
 import type { Change, ChangeFlags, ForkFlags } from "./changes.ts";
 import type { MemberFlags } from "./cluster.ts";
 import type { DescribeFlags } from "./describe.ts";
@@ -29,14 +30,12 @@ export function addRunCommands(raftwork: Command): void {
   addReplay(raftwork);
 }
 
+const SEARCH = "text in the id, workflow, attributes or error, or terms such as customer=c-7";
+
 /** Adds the flags that filter runs. */
 function withRunFilters(command: Command): Command {
   const gather = (term: string, before: readonly string[] = []): string[] => [...before, term];
   return withServerFlags(command)
-    .argument(
-      "[text...]",
-      "text in the id, workflow, attributes or error, or terms such as customer=c-7",
-    )
     .option("-s, --status <status>", "filter by status, such as running or running,failed")
     .option("-w, --workflow <name>", "filter by workflow, such as order or order@3")
     .option("-p, --prefix <text>", "filter by workflow id prefix")
@@ -56,6 +55,7 @@ function withRunFilters(command: Command): Command {
 
 function addLists(raftwork: Command): void {
   withRunFilters(raftwork.command("list").description("list runs, newest first"))
+    .argument("[text...]", SEARCH)
     .addOption(consistencyOption())
     .option("--cause <id>", "only the runs of a cause, see `raftwork causes`")
     .option("-n, --limit <count>", "maximum number of runs", "100")
@@ -68,6 +68,7 @@ function addLists(raftwork: Command): void {
       await list({ ...flags, words });
     });
   withRunFilters(raftwork.command("count").description("count runs"))
+    .argument("[text...]", SEARCH)
     .addOption(consistencyOption())
     .option("--by <what>", "group by status, workflow or attribute:name")
     .option("--watch", "refresh every second")
@@ -291,7 +292,6 @@ function addMessages(raftwork: Command): void {
 type Rest = [value: string | undefined, flags: MessageFlags];
 
 const CHANGES: ReadonlyArray<readonly [Change, string]> = [
-  ["cancel", "request cancellation of runs"],
   ["terminate", "terminate runs immediately, without cleanup"],
   ["pause", "pause runs"],
   ["resume", "resume paused runs"],
@@ -310,6 +310,17 @@ function causeOption(description: string): Option {
 }
 
 function addChanges(raftwork: Command): void {
+  withRunFilters(raftwork.command("cancel [id...]").description("request cancellation of runs"))
+    .option("--search <text>", `filter by ${SEARCH}`)
+    .option("--cause <id>", "only the runs of a cause, see `raftwork causes`")
+    .option("-y, --yes", "with filters, do not ask for confirmation")
+    .option("--run <number>", "run number (default: the newest run)")
+    .option("--reason <text>", "why")
+    .option("-q, --quiet", "print ids only")
+    .action(async (ids: readonly string[], flags: CancelFlags) => {
+      const { cancel } = await import("./cancel.ts");
+      await cancel(ids, flags);
+    });
   for (const [what, description] of CHANGES) {
     const takesNode = what === "retry" || what === "discard";
     const takesCause = takesNode || what === "dismiss" || what === "delete";

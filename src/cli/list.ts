@@ -14,7 +14,7 @@ import { suggestName } from "./suggestions.ts";
 import { type Cell, tableLines } from "./table.ts";
 
 /** Flags that filter runs. */
-interface SelectionFlags {
+export interface SelectionFlags {
   readonly status?: string | undefined;
   readonly workflow?: string | undefined;
   readonly prefix?: string | undefined;
@@ -116,18 +116,21 @@ function parseSince(since: string): number {
   throw new CommandError(`--since: expected ${expected}, found ${since}`, EXIT.usage);
 }
 
-/** Fetches up to `countMax` runs, page by page. */
-async function find(
+/** Fetches up to `countMax` runs, page by page. `keeps` gets the time of the first page. */
+export async function find(
   client: ApiClient,
   query: Parameters,
   countMax: number,
+  keeps: (run: RunRow, listedAt: number) => boolean = () => true,
 ): Promise<{ readonly runs: RunRow[]; readonly now: number; readonly notes: string[] }> {
   const runs: RunRow[] = [];
   let cursor: string | undefined;
+  let listedAt: number | undefined;
   for (;;) {
     const limit = Math.min(PAGE, countMax - runs.length);
     const page = await client.request<RunsAnswer>("/runs", { query: { ...query, limit, cursor } });
-    runs.push(...page.runs);
+    listedAt ??= page.listedAt;
+    for (const run of page.runs) if (keeps(run, listedAt)) runs.push(run);
     const { nextCursor, asOf } = page;
     const isEnough = runs.length >= countMax;
     if (nextCursor !== null && !isEnough) {
