@@ -9,6 +9,7 @@ import { availableParallelism, constants, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { JOB_CONTESTANTS, JOB_FIGURES, JOB_RATIOS } from "./jobs.mjs";
 import { FIGURES, median, RECORD_FIGURES } from "./workloads.mjs";
 
 /** The rows of the table: a file in contestants/ and a number of nodes. The first with each number is the base of the ratios. */
@@ -26,6 +27,8 @@ const USAGE = `Usage: node bench/peers/main.mjs [options]
   --percent 100   length of the warm-ups and measurements
   --only A,B      some of ${CONTESTANTS.join(", ")}
   --records       measure the processor time of steps that return 20 and 200 KB of API records
+  --jobs          add and run 10,000 jobs of one step, beside BullMQ; --only then takes some of
+                  ${JOB_CONTESTANTS.join(", ")}
   --json          print one JSON line for each figure instead of the table
   -h, --help      print this text
 
@@ -87,14 +90,14 @@ async function pack(directory) {
 }
 
 /** Returns the results of all turns, by contestant. */
-async function measure({ contestants, rounds, percent, records, columns }, parent) {
+async function measure({ contestants, rounds, percent, records, jobs, columns }, parent) {
   // PostgreSQL runs as another user if this one is root.
   fs.chmodSync(parent, 0o711);
   const packed = await pack(parent);
   const turns = new Map(contestants.map((contestant) => [contestant, []]));
   for (let round = 1; round <= rounds; round += 1) {
     for (const contestant of round % 2 === 1 ? contestants : contestants.toReversed()) {
-      const [name, nodes] = contestant.split(":");
+      const [name, nodes = 1] = contestant.split(":");
       const directory = fs.mkdtempSync(join(parent, "turn-"));
       fs.chmodSync(directory, 0o711);
       const scale = percent / 100;
@@ -105,6 +108,7 @@ async function measure({ contestants, rounds, percent, records, columns }, paren
         directory,
         packed,
         records,
+        jobs,
       });
       const startedAt = performance.now();
       process.stderr.write(`round ${round} of ${rounds}, ${contestant}\n`);
@@ -127,7 +131,8 @@ function medianOf(turns, metric) {
   return median(turns.map((turn) => turn[metric]));
 }
 
-function printTable(results, { rounds, percent, columns }) {
+function printTable(results, options) {
+  const { columns } = options;
   const rows = results.map((turns) => {
     const [{ title, nodes }] = turns;
     const base = results.find(([other]) => other.nodes === nodes);
@@ -136,15 +141,40 @@ function printTable(results, { rounds, percent, columns }) {
       const ratio = (value / medianOf(base, metric)).toPrecision(2);
       return `${format(value)} ${unit}${base === turns ? "" : ` (${Number(ratio)}×)`}`;
     });
-    return `| ${[title, nodes, ...cells].join(" | ")} |`;
+    return [title, nodes, ...cells];
   });
-  const headings = ["engine", "nodes", ...columns.map(({ heading }) => heading)];
-  console.log(`| ${headings.join(" | ")} |\n${"|---".repeat(headings.length)}|`);
-  console.log(`${rows.join("\n")}\n`);
+  printRows(["engine", "nodes", ...columns.map(({ heading }) => heading)], rows);
   console.log(
-    `Medians with \`--rounds ${rounds} --percent ${percent}\` on ${availableParallelism()} processors and Node.js ${process.versions.node}.`,
+    conditions(options),
     "In parentheses: the ratio to the first row with as many nodes.",
   );
+}
+
+function printJobs(results, options) {
+  const { columns } = options;
+  const rows = results.map((turns) => [
+    turns[0].title,
+    ...columns.map(({ metric, unit }) => `${format(medianOf(turns, metric))} ${unit}`),
+  ]);
+  printRows(["for each job", ...columns.map(({ heading }) => heading)], rows);
+  const ratios = JOB_RATIOS.flatMap(([title, phase, ...names]) => {
+    const [one, base] = names.map((name) => results.find(([turn]) => turn.name === name));
+    if (one === undefined || base === undefined) return [];
+    const ratio = (metric) =>
+      Number((medianOf(one, metric) / medianOf(base, metric)).toPrecision(2));
+    return [[title, ratio(`${phase}_cpu`), ratio(`${phase}_wall`)]];
+  });
+  if (ratios.length > 0) printRows(["ratio", "processor", "wall"], ratios);
+  console.log(conditions(options));
+}
+
+function printRows(headings, rows) {
+  console.log(`| ${headings.join(" | ")} |\n${"|---".repeat(headings.length)}|`);
+  console.log(rows.map((cells) => `| ${cells.join(" | ")} |\n`).join(""));
+}
+
+function conditions({ rounds, percent }) {
+  return `Medians with \`--rounds ${rounds} --percent ${percent}\` on ${availableParallelism()} processors and Node.js ${process.versions.node}.`;
 }
 
 /** Prints the format of `npm run bench -- --json`, which `--compare` reads. */
@@ -169,24 +199,28 @@ async function main() {
     options: {
       rounds: { type: "string", default: "3" },
       percent: { type: "string", default: "100" },
-      only: { type: "string", default: CONTESTANTS.join(",") },
+      only: { type: "string" },
+      jobs: { type: "boolean", default: false },
       records: { type: "boolean", default: false },
       json: { type: "boolean" },
       help: { type: "boolean", short: "h" },
     },
   });
   if (values.help) return console.log(USAGE);
-  const only = values.only.split(",");
-  const unknown = only.find((name) => !CONTESTANTS.includes(name));
+  if (values.jobs && values.records) throw new Error("Expected --jobs or --records, got both");
+  const known = values.jobs ? JOB_CONTESTANTS : CONTESTANTS;
+  const only = values.only?.split(",") ?? known;
+  const unknown = only.find((name) => !known.includes(name));
   if (unknown !== undefined) {
-    throw new Error(`Expected some of ${CONTESTANTS.join(",")} after --only, got "${unknown}"`);
+    throw new Error(`Expected some of ${known.join(",")} after --only, got "${unknown}"`);
   }
   const options = {
-    contestants: CONTESTANTS.filter((name) => only.includes(name)),
+    contestants: known.filter((name) => only.includes(name)),
     rounds: count("rounds", values.rounds, 1),
     percent: count("percent", values.percent, 1),
     records: values.records,
-    columns: values.records ? RECORD_FIGURES : FIGURES,
+    jobs: values.jobs,
+    columns: values.jobs ? JOB_FIGURES : values.records ? RECORD_FIGURES : FIGURES,
   };
   if (!fs.existsSync(new URL("node_modules", import.meta.url))) {
     throw new Error("The other engines are not installed: run `npm ci --prefix bench/peers`");
@@ -203,7 +237,8 @@ async function main() {
   const directory = fs.mkdtempSync(join(parent, "raftwork-peers-"));
   try {
     const results = await measure(options, directory);
-    return values.json ? printJson(results, options) : printTable(results, options);
+    const print = values.json ? printJson : values.jobs ? printJobs : printTable;
+    return print(results, options);
   } finally {
     fs.rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
   }

@@ -1,5 +1,5 @@
 /** Starts the servers of contestants. Ports are fixed, because each turn has its own network. */
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { chownSync, existsSync, mkdirSync, readdirSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -57,4 +57,15 @@ export async function startPostgres(directory) {
     if (show(setting) !== "on") throw new Error(`Expected ${setting} to be on in PostgreSQL`);
   }
   return { url, version };
+}
+
+/** Starts Redis on a Unix socket, with a sync before each answer. Returns its `path` and `version`. */
+export async function startRedis(directory) {
+  const { stdout } = spawnSync("redis-server", ["--version"], { encoding: "utf8" });
+  if (!stdout) throw new Error("Redis is missing: apt-get install redis-server");
+  const path = "/dev/shm/redis";
+  const synced = ["--appendonly", "yes", "--appendfsync", "always", "--save", ""];
+  startServer("redis-server", ["--port", "0", "--unixsocket", path, "--dir", directory, ...synced]);
+  await retry(() => execFileSync("redis-cli", ["-s", path, "ping"]));
+  return { path, version: /v=(\S+)/.exec(stdout)[1] };
 }

@@ -98,7 +98,7 @@ function pssMegabytes() {
 }
 
 /** Processor time of all processes and their ended children, in ms. */
-function cpuMs() {
+export function cpuMs() {
   const ticksOf = (text) => text.split(") ").at(-1).split(" ").slice(11, 15).map(Number);
   return TICK_MS * sumOfProcesses("stat", (text) => ticksOf(text).reduce((a, b) => a + b));
 }
