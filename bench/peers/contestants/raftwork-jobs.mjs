@@ -23,7 +23,7 @@ export function connectProducer({ packed, producer, address }) {
     return producerOf(require("raftwork/client").connect({ urls: address }));
   const { Pool } = require("pg");
   const pool = new Pool({ connectionString: address });
-  const jobs = require("raftwork/inbox").inbox({ schema: SCHEMA });
+  const jobs = require("raftwork/postgres").inbox({ schema: SCHEMA });
   return { addBulk: (inputs) => jobs.startWorkflows(pool, "job", startsOf(inputs)) };
 }
 
