@@ -45,12 +45,11 @@ import type {
   SignalOfStart,
   StartArgs,
   StartOptions,
-  StartUpdateOptions,
   StartWithUpdate,
   WorkflowRun,
 } from "../api/run.ts";
 import type { CountOptions, RunCounts } from "../api/run-filter.ts";
-import { type HandleDependencies, RunHandle, type UpdateHandle } from "../api/run-handle.ts";
+import { type HandleDependencies, RunHandle } from "../api/run-handle.ts";
 import type { Schedule, ScheduleOf, ScheduleOptions, SchedulePage } from "../api/schedule.ts";
 import type {
   CallBounds,
@@ -62,6 +61,7 @@ import type {
   WorkflowService,
 } from "../api/service.ts";
 import { withValidated } from "../api/standard-schema.ts";
+import { needsTwoCalls, startAndUpdate } from "../api/start-and-update.ts";
 import {
   callBounds,
   type NewestWorkflow,
@@ -72,7 +72,6 @@ import {
   startChoices,
   startOptions,
   startRequest,
-  UPDATE_IN_BODY,
   withUpdate,
 } from "../api/start-request.ts";
 import type { RemoteDefinitions, WorkflowVersion } from "../cluster/remote-definitions.ts";
@@ -84,12 +83,8 @@ import {
 } from "../commands/command-run.ts";
 import {
   InvalidArgumentError,
-  PayloadTooLargeError,
-  RunEndedError,
   UpdateFailedError,
   UpgradeInProgressError,
-  WaitTimeoutError,
-  WorkflowIdConflictError,
   WorkflowNotRegisteredError,
 } from "../errors/index.ts";
 import { LEVELS } from "../model/base/levels.ts";
@@ -662,60 +657,6 @@ function findByName(name: string, version: number | undefined, source: Startable
     return { type: "elsewhere", at, workflow: { name, version: wanted } };
   }
   throw notRegistered({ name, version: version ?? null }, source);
-}
-
-// Update-with-start in two calls, where one command is not possible. It is retried if a run that it has found ends in between.
-
-/** True if nothing was written, because a node is too old for a start with an update or lacks its schema, or the two are too large. */
-function needsTwoCalls(error: unknown): boolean {
-  if (error instanceof InvalidArgumentError) return error.field === UPDATE_IN_BODY;
-  if (error instanceof WorkflowNotRegisteredError) return true;
-  return error instanceof UpgradeInProgressError || error instanceof PayloadTooLargeError;
-}
-
-/** Bounds the retries: a workflow that ends before it accepts the update may do so every time. */
-const STARTS_MAX = 10;
-/** How long to wait for a closing run, which accepts no updates but ends only when its handlers have finished. */
-const END_WAIT_MS = 10_000;
-
-/** An update and the way to get its target run. */
-interface UpdateWithStart {
-  /** Returns the existing run or starts a new one. */
-  readonly start: (changes?: Pick<StartOptions, "ifClosed">) => Promise<RunHandle>;
-  readonly name: string;
-  readonly options: StartUpdateOptions;
-  /** Sends the update to an ended run first, which may have accepted its id. @defaultValue false */
-  readonly asksEndedRun?: boolean;
-  /** The workflow does nothing without the update, so a call may start several runs. @defaultValue false */
-  readonly mayRestart?: boolean;
-}
-
-/** Resolves when a run has accepted the update. @throws {RunEndedError} if the run that it started ended first, or `STARTS_MAX` others. */
-async function startAndUpdate(update: UpdateWithStart): Promise<UpdateHandle> {
-  const { start, name, options, asksEndedRun = false, mayRestart = false } = update;
-  for (let count = asksEndedRun ? 0 : 1; ; count += 1) {
-    let run: RunHandle | undefined;
-    try {
-      run = await start(count === 0 ? { ifClosed: "useExisting" } : {});
-      return await run.startUpdate(name, options);
-    } catch (error) {
-      // The ended run is of another workflow.
-      if (count === 0 && error instanceof WorkflowIdConflictError) continue;
-      if (run === undefined || !(error instanceof RunEndedError)) throw error;
-      if (count === STARTS_MAX || (run.started && !mayRestart)) throw error;
-      await waitForEnd(run, options.abortSignal);
-    }
-  }
-}
-
-/** Resolves when the run has ended, with any status. */
-async function waitForEnd(run: RunHandle, abortSignal: AbortSignal | undefined): Promise<void> {
-  try {
-    await run.waitForCompletion({ timeout: END_WAIT_MS, abortSignal });
-  } catch (error) {
-    if (error instanceof WaitTimeoutError) throw error;
-    abortSignal?.throwIfAborted();
-  }
 }
 
 // Broadcast commands: validates a command, sends it to the built-in command workflow, and returns each node's outcome.
