@@ -12,6 +12,8 @@ export type {
   ForEachRunOptions,
   RunAction,
 } from "./api/bulk.ts";
+/** An item of `startWorkflows`. */
+export type { BulkStart } from "./api/bulk-start.ts";
 /** The client, and the types for starting workflows by name. */
 export * from "./api/client.ts";
 /** Cluster status and membership. */

@@ -1,5 +1,6 @@
 /** WorkflowClient: the calls that start and manage runs. They are the same on a cluster member and in an external client. */
 import type { BulkResult, ForEachRunOptions, RunAction } from "./bulk.ts";
+import type { BulkStart } from "./bulk-start.ts";
 import type {
   AnyWorkflow,
   InputOf,
@@ -61,6 +62,26 @@ export interface WorkflowClient extends ScheduleCalls {
       StartOptions & CallOptions & SignalOfStart<SignalsOf<Named<W>>>
     >
   ): Promise<RunOf<Named<W>>>;
+  /**
+   * Makes many starts, at most 500 at a time, and resolves like `Promise.allSettled`, in the order of `starts`. A refused start fails
+   * alone. After an abort, or once the cluster does not answer, the remaining ones are rejected without being sent. `callTimeout` applies
+   * to each start, from when it is sent. Do not change the items before the call has resolved.
+   * @throws {InvalidArgumentError} if `starts` is no array or `options` is invalid.
+   *
+   * @example
+   * ```ts
+   * const results = await runtime.startWorkflows(processOrder, [{ input: order, workflowId: order.id }]);
+   * for (const result of results) if (result.status === "rejected") console.error(result.reason);
+   * ```
+   */
+  startWorkflows<W extends AnyWorkflow | KnownName>(
+    workflow: W,
+    starts: readonly BulkStart<
+      InputOf<Named<W>>,
+      StartOptions & SignalOfStart<SignalsOf<Named<W>>>
+    >[],
+    options?: CallOptions,
+  ): Promise<PromiseSettledResult<RunOf<Named<W>>>[]>;
   /**
    * Starts a run and waits for its result. Takes the options of `startWorkflow`, and throws the errors of `startWorkflow` and
    * `waitForCompletion`.

@@ -117,23 +117,21 @@ function refuse(field: string, expected: string, found: string): never {
   throw new InvalidArgumentError({ field, expected, found });
 }
 
-const KEYS = {
-  known: [
-    "workflowId",
-    "ifRunning",
-    "ifClosed",
-    "version",
-    "runTimeout",
-    "startDelay",
-    "attributes",
-    "memo",
-    "metadata",
-    ...TIMING_KEYS,
-    "signal",
-    "callTimeout",
-    "abortSignal",
-  ],
-};
+/** Options of a start, without those of the call. */
+export const START_KEYS: readonly string[] = [
+  "workflowId",
+  "ifRunning",
+  "ifClosed",
+  "version",
+  "runTimeout",
+  "startDelay",
+  "attributes",
+  "memo",
+  "metadata",
+  ...TIMING_KEYS,
+  "signal",
+];
+const KEYS = { known: [...START_KEYS, "callTimeout", "abortSignal"] };
 
 const SIGNAL_KEYS = { known: ["name", "payload", "signalId"] };
 

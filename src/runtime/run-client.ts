@@ -9,6 +9,13 @@ import {
   forEachRun,
   type RunAction,
 } from "../api/bulk.ts";
+import {
+  type BulkStart,
+  checkedItem,
+  checkedStarts,
+  type SendStart,
+  StartWindow,
+} from "../api/bulk-start.ts";
 import { calledService, withCallerStack } from "../api/caller-stack.ts";
 import type { KnownName, Named, WorkflowClient } from "../api/client.ts";
 import {
@@ -135,6 +142,10 @@ export interface RunClientOptions {
   readonly metadata?: Metadata | undefined;
   /** True in the steps of an `onFailure` run and its descendants. @defaultValue false */
   readonly startsNoHandler?: boolean | undefined;
+  /** Sends all starts. @defaultValue the service does */
+  readonly sendStart?: SendStart | undefined;
+  /** Creates the sender of one bulk call. @defaultValue the service gets each start */
+  readonly bulkSender?: (() => SendStart) | undefined;
 }
 
 /** Starts, finds and manages runs through one node. */
@@ -158,6 +169,36 @@ export class RunClient implements WorkflowClient {
   ): Promise<RunOf<Named<W>>> {
     const { 0: input, 1: options } = args as [unknown, StartInput?];
     return this.startWith(workflow, input, options) as Promise<never>;
+  }
+
+  async startWorkflows<W extends AnyWorkflow | KnownName>(
+    workflow: W,
+    starts: readonly BulkStart<
+      InputOf<Named<W>>,
+      StartOptions & SignalOfStart<SignalsOf<Named<W>>>
+    >[],
+    options?: CallOptions,
+  ): Promise<PromiseSettledResult<RunOf<Named<W>>>[]> {
+    const { callTimeoutMs, bulkSender, service } = this.#options;
+    const call = optionsObject("startWorkflows", options, {
+      known: ["callTimeout", "abortSignal"],
+    });
+    const { timeoutMs: callTimeout, abortSignal } = callBounds(
+      "startWorkflows",
+      call,
+      callTimeoutMs,
+    );
+    const send: SendStart = bulkSender?.() ?? ((start, bounds) => service().start(start, bounds));
+    const window = new StartWindow(send, abortSignal);
+    const client = this.sendingWith(window.send);
+    return window.run(checkedStarts(starts), (item) => {
+      const { input, ...own } = checkedItem(item);
+      return client.startWith(
+        workflow,
+        input,
+        Object.assign(own, { callTimeout, abortSignal }),
+      ) as Promise<never>;
+    });
   }
 
   /**
@@ -198,10 +239,10 @@ export class RunClient implements WorkflowClient {
       uuid: this.#uuid,
     });
     const whole = first === undefined ? request : withUpdate(request, await first, payloadBytesMax);
-    const left = requestId === undefined ? prepared.bounds : { ...prepared.bounds, requestId };
+    const left = requestId === undefined ? prepared.bounds : { requestId, ...prepared.bounds };
     let answer: StartAnswer;
     try {
-      answer = await frame.unwrapped.start(whole, left);
+      answer = await (this.#options.sendStart?.(whole, left) ?? frame.unwrapped.start(whole, left));
     } catch (error) {
       throw withCallerStack(error);
     }
@@ -326,6 +367,12 @@ export class RunClient implements WorkflowClient {
   forRequest(requestId: Uint8Array, workflowId: string): RunClient {
     const ids = { id16: () => this.#options.ids.id16(), uuid: () => workflowId };
     return new RunClient({ ...this.#options, ids, requestId });
+  }
+
+  /** @internal Returns a client whose starts go through `sendStart`. */
+  sendingWith(sendStart: SendStart): RunClient {
+    // `forRequest` copies these options for each start, which is faster if it adds no key.
+    return new RunClient({ requestId: undefined, ...this.#options, sendStart });
   }
 
   /** @internal Returns a client whose starts inherit `metadata`, with the same added properties. */

@@ -118,6 +118,12 @@ export const CALLS: Readonly<Record<string, (desk: Desk) => unknown>> = {
     };
     return desk.runtime.startWorkflow("graph", input, startOptions(desk, "graph"));
   },
+  "runtime.startWorkflows": async (desk) => {
+    const workflow = desk.choose.one(WORKFLOWS);
+    const item = () => ({ input: lasting(desk), version: 1, ...startOptions(desk, workflow) });
+    for (const result of await desk.runtime.startWorkflows(workflow, [item(), item(), item()]))
+      if (result.status === "rejected") throw result.reason;
+  },
   "runtime.runWorkflow": ({ runtime, application, choose }) =>
     times(choose.count(300), () =>
       runtime.runWorkflow(application.workflow("plain"), [{ type: "steps", name: "a", count: 20 }]),
