@@ -35,7 +35,6 @@ import { scheduleRunId } from "../schedules/schedule.ts";
 import { strictText } from "../util/file-text.ts";
 import { parseJson } from "../util/json-text.ts";
 import type { Logger } from "../util/logger.ts";
-import { signalRequestId } from "../workflow/execution/context/send-ids.ts";
 import { activeTracing } from "../workflow/execution/tracing.ts";
 import type { Caller } from "./access/access.ts";
 import { checkRole, type RequestBindings } from "./access/access.ts";
@@ -43,7 +42,15 @@ import { API_PATH, decodePart, pathBelow } from "./base/paths.ts";
 import { isStreamed } from "./base/streaming.ts";
 import type { OpenRequests } from "./open-requests.ts";
 import type { PageFiles } from "./page-files.ts";
-import type { RequestContext, Route, RouteAnswer, RouteParts } from "./routes/route.ts";
+import {
+  REQUEST_ID,
+  type RequestContext,
+  type Route,
+  type RouteAnswer,
+  type RouteParts,
+  requestIdOf,
+  requestIdSchema,
+} from "./routes/route.ts";
 import type { Health } from "./stats/health.ts";
 import type { Metrics } from "./stats/metrics.ts";
 
@@ -75,11 +82,6 @@ const PROBES: ReadonlySet<string> = new Set(["/live", "/ready", "/health", "/met
 const ECHO_CHARACTERS_MAX = 2048;
 /** Caller of a route that needs no authentication. */
 const UNAUTHENTICATED: Caller = { name: "nobody", role: "metrics", hasSession: false };
-/** Accepted form of a caller's request id. Any other id is replaced with a generated one. */
-const REQUEST_ID = /^[\w.-]{1,64}$/;
-const requestIdSchema = v.optional(
-  v.pipe(v.string(), v.regex(REQUEST_ID, "Expected 1 to 64 letters, digits, _, . or -")),
-);
 
 /** The request handler of a server. */
 export class ServerApp {
@@ -241,11 +243,12 @@ export class ServerApp {
       view,
       idempotencyKey: key || null,
       requestId: callId,
-      auditRun: (workflowId: string, outcome: string) =>
+      problemOf: (error: unknown) => problemBody(error, view),
+      auditRun: (workflowId: string | null, outcome: string, itemId = auditId) =>
         this.#audit(
           route,
           { ...context, about: { workflowId, ...(afterFailure && { afterFailure }) } },
-          { id: auditId, outcome },
+          { id: itemId, outcome },
         ),
     };
     const tracing = activeTracing(node.core.logger);
@@ -308,11 +311,6 @@ export class ServerApp {
 /** True if a route changes something. Queries and sign-ins are not GETs either, but need no role that may. */
 function isChange({ method, role }: Route): boolean {
   return method !== "GET" && (role === "operate" || role === "admin");
-}
-
-/** Derives a request id, so that one key can serve different calls. Names have no control characters, so it is no signal's or update's. */
-function requestIdOf(route: Route, path: Record<string, string>, key: string): Uint8Array {
-  return signalRequestId(`\u0000\u0000${JSON.stringify([route.method, route.path, path, key])}`);
 }
 
 /** Calls a route's handler with the requested consistency. A linearizable read that finds no quorum points to the local one. */
@@ -465,12 +463,16 @@ function failureIn(error: RaftworkError, message: string, areHidden: boolean): E
   return { ...exactFailure(failure, areHidden), message, fields, stack: undefined };
 }
 
-function problemResponse(error: unknown, view?: ValueView, hint?: string): Response {
+function problemBody(error: unknown, view?: ValueView, hint?: string): ProblemAnswer {
   const { isExact = false, areHidden = false } = view ?? {};
   const known = problemOf(error, areHidden);
   const hasFailure = isExact && error instanceof RaftworkError;
   const failure = hasFailure ? failureIn(error, known.detail, areHidden) : undefined;
-  const body = { ...known, hint, failure };
+  return { ...known, hint, failure };
+}
+
+function problemResponse(error: unknown, view?: ValueView, hint?: string): Response {
+  const body = problemBody(error, view, hint);
   const headers = new Headers({ "content-type": "application/problem+json" });
   if (error instanceof NotSignedInError) headers.set("www-authenticate", "Bearer");
   const hasDelay = error instanceof RequestRefusedError || error instanceof RateLimitedError;

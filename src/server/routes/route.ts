@@ -1,9 +1,10 @@
 /** A route is one row of the table from which the server serves, validates and documents the API: method, path, role, schemas and handler. */
 
-import type * as v from "valibot";
-import type { Role } from "../../http/answers.ts";
+import * as v from "valibot";
+import type { ProblemAnswer, Role } from "../../http/answers.ts";
 import type { ValueView } from "../../http/values.ts";
 import type { RunClient } from "../../runtime/run-client.ts";
+import { signalRequestId } from "../../workflow/execution/context/send-ids.ts";
 import type { Access, Caller, RequestBindings } from "../access/access.ts";
 import type { CheckedOptions } from "../access/serve-options.ts";
 import type { ServedNode } from "../base/served-node.ts";
@@ -54,7 +55,9 @@ export interface RouteCall<Query, Body> extends RouteParts {
   /** The id that `client` gives its calls; null if it makes a new one for each. */
   readonly requestId: Uint8Array | null;
   /** Writes an audit line for one of several runs that the request changes. */
-  readonly auditRun: (workflowId: string, outcome: string) => void;
+  readonly auditRun: (workflowId: string | null, outcome: string, requestId?: string) => void;
+  /** Converts the error of one item to the form that this caller may see. */
+  readonly problemOf: (error: unknown) => ProblemAnswer;
 }
 
 /** Result of a handler. Without `body`, the response is empty. A Response is sent unchanged. */
@@ -70,6 +73,22 @@ export type QueryEntries = Readonly<
 /** The usual `idempotencyKey` of a route. */
 export const ONCE =
   "Id of the request: a repeat within 5 minutes has no effect and gets the first response";
+
+/** Accepted form of a caller's request id. Any other id is replaced with a generated one. */
+export const REQUEST_ID: RegExp = /^[\w.-]{1,64}$/;
+/** A request id in a query or a body. */
+export const requestIdSchema: v.GenericSchema<string | undefined> = v.optional(
+  v.pipe(v.string(), v.regex(REQUEST_ID, "Expected 1 to 64 letters, digits, _, . or -")),
+);
+
+/** Derives a request id, so that one key can serve different calls. Names have no control characters, so it is no signal's or update's. */
+export function requestIdOf(
+  { method, path: pattern }: Pick<Route, "method" | "path">,
+  path: Record<string, string>,
+  key: string,
+): Uint8Array {
+  return signalRequestId(`\u0000\u0000${JSON.stringify([method, pattern, path, key])}`);
+}
 
 /** A route with its specific types. */
 export interface TypedRoute<Query extends QueryEntries, Body, Answer> {
