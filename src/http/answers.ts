@@ -514,6 +514,11 @@ export interface ProblemAnswer {
   readonly failure?: ExactFailure | undefined;
 }
 
+/** `POST /starts`: the outcome of each start, in order. Null if it is still in progress after `wait`. */
+export interface StartsAnswer {
+  readonly results: readonly (StartedAnswer | ProblemAnswer | null)[];
+}
+
 /** `GET /queues`: the queues that are defined or have runs or settings, by name. */
 export interface QueuesAnswer {
   readonly asOf: AsOf;

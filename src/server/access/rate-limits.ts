@@ -2,7 +2,7 @@
 import type { RateLimiterMemory } from "rate-limiter-flexible";
 import { checkRate, type RateOptions } from "../../api/queue.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
-import { RateLimitedError } from "../../http/errors.ts";
+import { RateLimitedError, RequestRefusedError } from "../../http/errors.ts";
 import { durationOfText } from "../../util/duration.ts";
 
 /** At most `limit` requests in `perMs`. */
@@ -34,12 +34,15 @@ export function checkRequestRate(options: RateOptions, field: string): RequestRa
   throw new InvalidArgumentError({ field: `${field}.per`, expected: "at most 1 day", found });
 }
 
+/** Counts an admitted request as that many, or refuses all of them. @throws {RateLimitedError} @throws {RequestRefusedError} */
+export type CountItems = (items: number) => Promise<void>;
+
 /** Counts the requests of the callers that have a rate. */
 export class RateLimits {
   #limiter: RateLimiterMemory | null = null;
 
   /** Counts one request of the caller that `key` identifies. @throws {RateLimitedError} if it exceeds the rate. */
-  async count(key: string, name: string, { limit, perMs }: RequestRate): Promise<void> {
+  async count(key: string, name: string, { limit, perMs }: RequestRate): Promise<CountItems> {
     if (this.#limiter === null) {
       const limits = await import("rate-limiter-flexible");
       // One limiter serves all rates: each call passes its window, and the limit is compared below.
@@ -47,9 +50,20 @@ export class RateLimits {
     }
     // The rate is part of the key, so that a changed rate applies at once.
     const window = { customDuration: perMs / 1000 };
-    const used = await this.#limiter.penalty(`${limit}/${perMs} ${key}`, 1, window);
-    if (used.consumedPoints <= limit) return;
-    const retryAfterS = Math.ceil(used.msBeforeNext / 1000);
-    throw new RateLimitedError({ name, limit, perMs, retryAfterS });
+    const [limiter, counter] = [this.#limiter, `${limit}/${perMs} ${key}`];
+    const take = async (points: number): Promise<void> => {
+      const used = await limiter.penalty(counter, points, window);
+      if (used.consumedPoints <= limit) return;
+      // A smaller request may still fit.
+      await limiter.reward(counter, points, window);
+      const retryAfterS = Math.ceil(used.msBeforeNext / 1000);
+      throw new RateLimitedError({ name, limit, perMs, retryAfterS });
+    };
+    await take(1);
+    return async (items) => {
+      if (items <= limit) return take(Math.max(0, items - 1));
+      const expected = `at most ${limit} items, the rate of ${JSON.stringify(name)}`;
+      throw new RequestRefusedError({ status: 413, expected, found: `${items}` });
+    };
   }
 }

@@ -13,6 +13,7 @@ import { runCalls } from "./run-changes.ts";
 import { runReads } from "./run-reads.ts";
 import { scheduleRoutes } from "./schedules.ts";
 import { sessionRoutes } from "./sessions.ts";
+import { startsRoute } from "./starts.ts";
 import { streamReads } from "./streams.ts";
 
 let cachedDocument: ReturnType<typeof apiDocument> | null = null;
@@ -22,6 +23,7 @@ export const ROUTES: readonly Route[] = [
   ...runReads,
   ...streamReads,
   ...runCalls,
+  startsRoute,
   ...promiseRoutes,
   ...forkPreviewRoutes,
   ...approvalRoutes,
