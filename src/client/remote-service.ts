@@ -3,6 +3,7 @@
  * Inputs are validated by the node alone, because a schema may change a value and must run once.
  */
 
+import { isGeneral } from "../api/bulk-start.ts";
 import type { LookCounts, RunSummary } from "../api/description.ts";
 import { decodeMetadata } from "../api/metadata.ts";
 import { checkLimits, type QueueLimitOptions, shownLimits } from "../api/queue.ts";
@@ -79,8 +80,37 @@ export class RemoteService implements api.WorkflowService {
     this.#options = options;
   }
 
+  start(
+    request: api.StartRequest,
+    bounds: api.CallBounds,
+    requestId?: string,
+  ): Promise<api.StartAnswer> {
+    return this.#change({ ...this.#startCall(request), ...(requestId && { requestId }) }, bounds);
+  }
+
+  /** Makes starts in one request. Returns the run or the error of each, or null if its outcome is unknown. */
+  async startGroup(
+    group: readonly { readonly request: api.StartRequest; readonly requestId: string }[],
+    bounds: api.CallBounds,
+  ): Promise<(api.StartAnswer | Error | null)[]> {
+    const starts = group.map(({ request, requestId }) =>
+      Object.assign(this.#startCall(request).body ?? {}, { requestId }),
+    );
+    // A start that waits for an ending run delays its group only for this long.
+    const mayWait = group.some(({ request }) => request.ifClosed !== "useExisting");
+    const query = { wait: mayWait ? "250ms" : undefined };
+    const call = { parts: ["starts"], body: { starts }, query, sendsTimeout: true };
+    const reply = await this.#send(call, bounds, true);
+    return (bodyOf(reply) as http.StartsAnswer).results.map((result) => {
+      if (result === null || !("code" in result)) return result;
+      const error = errorIn(result, reply.url);
+      const mayBeApplied = reply.followsLoss || result.code === "ERR_RUNTIME_CLOSED";
+      return mayBeApplied && isGeneral(error) ? null : error;
+    });
+  }
+
   /** Version 0 is the newest, and an infinite run timeout is that of the definition: neither is sent. */
-  start(request: api.StartRequest, bounds: api.CallBounds): Promise<api.StartAnswer> {
+  #startCall(request: api.StartRequest): ApiCall {
     const {
       workflowId,
       debounceKey,
@@ -116,16 +146,8 @@ export class RemoteService implements api.WorkflowService {
     const requestId = debounceKey === undefined ? undefined : workflowId;
     // Such a start may wait for an ending run, and must stop before this client does.
     const sendsTimeout = request.ifClosed !== "useExisting";
-    return this.#change(
-      {
-        parts: ["runs"],
-        body,
-        requestId,
-        sendsTimeout,
-        name: `start of ${JSON.stringify(workflowId)}`,
-      },
-      bounds,
-    );
+    const name = `start of ${JSON.stringify(workflowId)}`;
+    return { parts: ["runs"], body, requestId, sendsTimeout, name };
   }
 
   async ending(target: api.RunTarget, bounds: api.WaitBounds): Promise<api.RunEnding> {
@@ -583,14 +605,19 @@ function checked(reply: Reply, accept: string): Reply {
       `an older one at ${url.origin}: upgrade it, or remove it from urls`,
     );
   }
-  const { failure, detail, issues } = problem;
-  if (failure === undefined)
-    throw refused("a result", `status ${status} from ${url.origin}: ${detail}`);
+  throw errorIn(problem, url);
+}
+
+function errorIn({ status, failure, detail, issues }: http.ProblemAnswer, url: URL): Error {
+  if (failure === undefined) {
+    const found = `status ${status} from ${url.origin}: ${detail}`;
+    return new serverErrors.RequestRefusedError({ status, expected: "a result", found });
+  }
   // A failure is cut at 16 KiB; the problem has the whole message and all issues.
   const advice =
     status === 401 ? "; pass one from `raftwork token create` to connect({ token })" : "";
   const error = errorOf(failureFrom({ ...failure, message: detail + advice }));
   const own = NOT_REVIVED.find(({ name }) => name === error.name);
   if (own !== undefined) Object.setPrototypeOf(error, own.prototype);
-  throw Object.assign(error, issues && { issues });
+  return Object.assign(error, issues && { issues });
 }

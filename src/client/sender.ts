@@ -57,6 +57,8 @@ export interface Reply {
   readonly text: string;
   /** Null unless a node has refused the request. */
   readonly problem: ProblemAnswer | null;
+  /** True if an earlier attempt may have been applied. */
+  readonly followsLoss?: true;
 }
 
 /** The outcome of a request. `failures` has the last failure of each address. `unknown`: a change may have been applied. */
@@ -132,7 +134,7 @@ export class Sender {
         const isRepeatable = !isChange || requestId !== undefined;
         const isFinal = failure === null && reply !== null && !(isUnknown && isTurnedAway(reply));
         if (reply !== null && (isFinal || !isRepeatable)) {
-          return { type: "reply", reply };
+          return { type: "reply", reply: isUnknown ? { ...reply, followsLoss: true } : reply };
         }
         failures.set(url.href.replace(/\/$/, ""), failure ?? `status ${reply?.response.status}`);
         this.#current = (urls.indexOf(url) + 1) % urls.length;
