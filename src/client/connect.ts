@@ -16,6 +16,7 @@ import { secureIds } from "../util/ids.ts";
 import { systemScheduler } from "../util/scheduler.ts";
 import { RemoteService, type RemoteServiceOptions } from "./remote-service.ts";
 import { Sender } from "./sender.ts";
+import { StartGroups } from "./start-groups.ts";
 
 /** Options of `connect`. */
 export interface ConnectOptions {
@@ -93,6 +94,7 @@ export class HttpClient extends RunClient implements RemoteClient {
     const service = new RemoteService({ ...parts, sender, callTimeoutMs });
     super({
       service: () => service,
+      bulkSender: () => new StartGroups({ ...parts, service }).send,
       registry: ANY_WORKFLOW,
       ids: parts.ids,
       callTimeoutMs,

@@ -153,6 +153,15 @@ const UPDATE = ["POST /runs/{id}/updates/{name}", "GET /runs/{id}/updates/{name}
 const first = { started: true, runNumber: 1 };
 
 const CHANGES: readonly Case[] = [
+  {
+    name: "bulk start with startNew",
+    method: "startGroup",
+    routes: ["POST /starts"],
+    before: null,
+    call: (workflowId) => client.startWorkflows(short, [{ workflowId, ifClosed: "startNew" }, {}]),
+    meanwhile: () => node.sleep("100ms"),
+    result: [{ value: first }, { value: first }],
+  },
   ...([{}, { ifRunning: "fail" }, { ifRunning: "terminateExisting" }] as const).map(
     (options): Case => ({
       name: `start with ${JSON.stringify(options)}`,

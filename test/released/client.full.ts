@@ -80,3 +80,36 @@ test("a client sends a start and its update to a node of 19fd193e one after the 
   expect(await client.updateWithStart(echo, { workflowId: "e" }, "echo", "hello")).toBe("hello");
   expect(await client.countNeedsLook()).toMatchObject({ all: 0, messages: 0 });
 });
+
+test("a client sends bulk starts to a node of 8cdeda75 singly", async () => {
+  const release = await buildRelease("8cdeda75");
+  const module = join(temporaryDirectory(), "workflows.mjs");
+  await writeFile(
+    module,
+    `import { defineWorkflow } from "${pathToFileURL(join(release, "lib/index.js")).href}";
+    export const echo = defineWorkflow({ name: "echo", version: 1 }, async (ctx) => {
+      await ctx.sleep("1d");
+    });`,
+  );
+  const [port = 0, serverPort] = await reservePorts(2);
+  const nodes = await StartedNodes.open();
+  onTestFinished(() => nodes.close());
+  const environment = {
+    RAFTWORK_SERVER_PORT: `${serverPort}`,
+    RAFTWORK_LISTEN_HOST: "127.0.0.1",
+    RAFTWORK_LOG_LEVEL: "silent",
+  };
+  void nodes.start("amber", port, environment, { command: join(release, "lib/cli.js"), module });
+  const url = `http://127.0.0.1:${serverPort}`;
+  await expect.poll(async () => (await fetch(`${url}/ready`)).status, EVENTUALLY).toBe(200);
+
+  await using client = connect({ urls: url, callTimeout: "2m" });
+  const starts = Array.from({ length: 600 }, (_, at) => ({
+    workflowId: `w${at % 550}`,
+    input: "x".repeat(1000),
+  }));
+  expect(await client.startWorkflows("echo", starts)).toMatchObject(
+    starts.map(({ workflowId }, at) => ({ value: { workflowId, started: at < 550 } })),
+  );
+  expect(await client.countRuns()).toBe(550);
+});

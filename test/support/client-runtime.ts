@@ -128,7 +128,11 @@ function pumped({ cluster }: ClusterRuntime): Scheduler {
   return {
     now: () => time.now(),
     wallMs: () => time.wallMs(),
-    setImmediate: (callback) => time.setImmediate(callback),
+    setImmediate: (callback) => {
+      const handle = time.setImmediate(callback);
+      void cluster.during(new Promise<void>((resolve) => time.setImmediate(resolve)));
+      return handle;
+    },
     clearImmediate: (handle) => time.clearImmediate(handle),
     setTimeout: (callback, delayMs) => {
       const handle = time.setTimeout(callback, delayMs);
