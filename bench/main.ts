@@ -31,6 +31,7 @@ import { measureQueued } from "./queued.ts";
 import { measureSchedules } from "./schedules.ts";
 import { measureSignals } from "./signals.ts";
 import { runSleepers } from "./sleepers.ts";
+import { measureStarts } from "./starts.ts";
 import { measureStepKeys } from "./step-keys.ts";
 import { workloads } from "./workflows.ts";
 
@@ -60,6 +61,7 @@ Benchmarks (default: --workload W1 --nodes 1):
   --backlog 500000 [--nodes 3]                that many runs that wait for ten step slots
   --step-keys 100000                          steps of that many customers in one queue
   --burst 500000                              that many sleeping runs that fall due together
+  --starts 100000                             that many starts in bulk, on a node and from a client
   --schedules 1000                            creating and listing that many schedules
   --large-values 8                            steps that return that many MB, on three nodes
   --large-burst 8 [--postgres URL]            100 values of that many MiB at once, on three nodes
@@ -110,6 +112,7 @@ const { values, positionals } = parseArgs({
     backlog: { type: "string" },
     "step-keys": { type: "string" },
     burst: { type: "string" },
+    starts: { type: "string" },
     schedules: { type: "string" },
     "large-values": { type: "string" },
     "large-burst": { type: "string" },
@@ -216,6 +219,7 @@ const SIZED = [
   },
   { option: "step-keys", min: 1, measure: measureStepKeys },
   { option: "burst", min: 100, measure: measureBurst },
+  { option: "starts", min: 1000, measure: measureStarts },
   { option: "schedules", min: 1, measure: measureSchedules },
   { option: "large-values", min: 1, measure: measureLargeValues },
   { option: "large-burst", min: 1, measure: (size: number) => measureLargeBurst(size, values) },
