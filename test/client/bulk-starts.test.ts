@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { defineWorkflow, ValidationError } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import * as v from "valibot";
-import { describe, expect, expectTypeOf, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { ClientRuntime, type Fetch } from "../support/client-runtime.ts";
 
 const input = v.pipe(
@@ -27,7 +27,7 @@ const ending = defineWorkflow({ name: "ending", version: 1 }, async (ctx) => {
   try {
     await ctx.sleep("1d");
   } finally {
-    await ctx.nonCancellable((scoped) => scoped.sleep("5s"));
+    await ctx.scope("clean up", (scoped) => scoped.sleep("5s"), { shield: true });
   }
 });
 const tenant = new AsyncLocalStorage<string>();
@@ -73,9 +73,7 @@ describe.each(["node", "client"])("on a %s", (side) => {
     const results = await caller.startWorkflows(double, [
       { input: 21 },
       { input: -1 },
-      // @ts-expect-error The input is required.
       {},
-      // @ts-expect-error It is an option of the call.
       { input: 1, callTimeout: 1 },
       undefined as never,
       { input: 1 },
@@ -85,7 +83,6 @@ describe.each(["node", "client"])("on a %s", (side) => {
     expect(results[1]).toMatchObject({ reason: expect.any(ValidationError) });
     const result =
       results[0]?.status === "fulfilled" ? await results[0].value.waitForCompletion() : 0;
-    expectTypeOf(result).toEqualTypeOf<number>();
     expect(result).toBe(42);
     expect(await caller.startWorkflows(double, [])).toEqual([]);
     await expect(caller.startWorkflows(double, {} as never)).rejects.toThrow("an array");
@@ -109,13 +106,16 @@ describe.each(["node", "client"])("on a %s", (side) => {
 
   test("a start that waits for an ending run holds up no other id, and all get the caller's metadata", async () => {
     const { caller, node } = await opened();
-    await (await node.startWorkflow(ending, undefined, { workflowId: "w0" })).cancel();
+    const run = await node.startWorkflow(ending, undefined, { workflowId: "w0" });
+    await node.sleep("100ms");
+    await run.cancel();
     const from = node.now();
     const starts = items(6).map((item) => ({ ...item, input: undefined, memo: { LARGE } }));
     const results = await tenant.run("acme", () => caller.startWorkflows(ending, starts));
     expect(outcomes(results)).toEqual(starts.map(() => true));
     const [first, last] = [await node.getRun("w0").describe(), await node.getRun("w5").describe()];
     expect(first.runNumber).toBe(2);
+    expect(first.startedAt - from).toBeGreaterThan(4000);
     expect(last.startedAt - from).toBeLessThan(1000);
     expect(last.metadata).toEqual({ tenant: "acme" });
   });
@@ -189,12 +189,14 @@ describe("after the answer to a group is lost", () => {
     let cut: Promise<void> | undefined;
     const client = await losing((fetch) => async (url, init) => {
       const { inside } = client;
+      if (url.pathname.endsWith("/runs"))
+        throw Object.assign(new Error(), { code: "ECONNREFUSED" });
       await (cut ??= inside
         .partition(...inside.nodeIds.map((id) => [id]))
         .then(() => inside.sleep("5s")));
       return fetch(url, init);
     });
-    const results = await client.startWorkflows(any, items(2), { callTimeout: "30s" });
+    const results = await client.startWorkflows(any, items(2), { callTimeout: "10s" });
     expect(outcomes(results)).toEqual(["ERR_OUTCOME_UNKNOWN", "ERR_OUTCOME_UNKNOWN"]);
     await client.inside.heal();
   });

@@ -253,4 +253,6 @@ test.each([
   });
   await inSpan("GET /buy", () => traced.runWorkflow(echo, 1));
   await expect.poll(() => pathsOf(spans())).toContain("GET /buy > start echo > step echo");
+  await inSpan("import", () => traced.startWorkflows(echo, [{ input: 1 }, { input: 2 }]));
+  await expect.poll(() => pathsOf(spans())).toContain("import > start echo > step echo");
 });

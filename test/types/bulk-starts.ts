@@ -1,0 +1,27 @@
+/** Goal: the items and handles of `startWorkflows` have the types of their workflow. Method: the compiler. */
+import { type BulkStart, defineWorkflow, type WorkflowClient } from "raftwork";
+import { expectTypeOf, test } from "vitest";
+
+const length = defineWorkflow(
+  { name: "length", version: 1 },
+  async (_ctx, text: string) => text.length,
+);
+const plain = defineWorkflow({ name: "plain", version: 1 }, async () => {});
+
+async function start(client: WorkflowClient, items: BulkStart<string>[]) {
+  await client.startWorkflows(plain, [{}, { workflowId: "a" }]);
+  await client.startWorkflows(length, [
+    // @ts-expect-error The input is required.
+    {},
+    // @ts-expect-error The input is a string.
+    { input: 1 },
+  ]);
+  // @ts-expect-error It is an option of the call.
+  await client.startWorkflows(length, [{ input: "a", callTimeout: 1 }]);
+  const [first] = await client.startWorkflows(length, items);
+  return first?.status === "fulfilled" ? first.value.waitForCompletion() : null;
+}
+
+test("a bulk start returns typed handles", () => {
+  expectTypeOf(start).returns.resolves.toEqualTypeOf<number | null>();
+});
