@@ -3,6 +3,7 @@
  * so it works through any library and needs only the privilege to insert.
  */
 import { randomUUID } from "node:crypto";
+import { type BulkStart, checkedItem, checkedStarts } from "../api/bulk-start.ts";
 import type { KnownName, Named } from "../api/client.ts";
 import {
   type AnyWorkflow,
@@ -72,7 +73,7 @@ export interface Inbox {
   startWorkflows<W extends AnyWorkflow | KnownName>(
     tx: InboxTransaction,
     workflow: W,
-    starts: readonly ({ input?: InputOf<Named<W>> } & OptionsOf<Named<W>>)[],
+    starts: readonly BulkStart<InputOf<Named<W>>, OptionsOf<Named<W>>>[],
   ): Promise<InboxStart[]>;
   /** Inserts a signal for the run that has the workflow id at its delivery. It is refused if there is no active one. */
   signal(
@@ -177,19 +178,17 @@ async function startRows(
   settings: Settings,
 ): Promise<Row[]> {
   const field = "startWorkflows: starts";
-  if (!Array.isArray(starts)) refuse(field, "an array", describeValue(starts));
   const rows: Row[] = [];
   let actualBytes = 0;
-  for (const [index, start] of [...(starts as unknown[])].entries()) {
-    if (typeof start !== "object" || start === null) {
-      refuse(`${field}[${index}]`, "an object such as { input }", describeValue(start));
-    }
-    const { input, ...options } = start as StartInput & { input?: unknown };
-    const row = await startRow(workflow, input, options, settings).catch((error: unknown) => {
+  for (const [index, start] of checkedStarts(starts).entries()) {
+    try {
+      const { input, ...options } = checkedItem(start);
+      const row = await startRow(workflow, input, options, settings);
+      rows.push(row);
+      actualBytes += Buffer.byteLength(row.body);
+    } catch (error) {
       throw Object.assign(Object(error) as Error, { index });
-    });
-    rows.push(row);
-    actualBytes += Buffer.byteLength(row.body);
+    }
     if (actualBytes > STATEMENT_BYTES_MAX) {
       throw new PayloadTooLargeError({ field, limitBytes: STATEMENT_BYTES_MAX, actualBytes });
     }

@@ -4,7 +4,7 @@ import { STARTS_MAX, StartWindow } from "../../api/bulk-start.ts";
 import type { CallOptions } from "../../api/run.ts";
 import { RaftworkError } from "../../errors/index.ts";
 import type { StartedAnswer, StartRunRequest, StartsAnswer } from "../../http/answers.ts";
-import { decodeStart, startRun } from "../../http/start-body.ts";
+import { decodeStart, startEntries } from "../../http/start-body.ts";
 import type { TimerHandle } from "../../util/scheduler.ts";
 import { problemAnswer, startedAnswer } from "../base/answer-schemas.ts";
 import { wait } from "../base/query-schemas.ts";
@@ -14,12 +14,7 @@ type Item = StartRunRequest & { readonly requestId?: string | undefined };
 type StartsCall = RouteCall<{ readonly wait: number | undefined }, { readonly starts: Item[] }>;
 
 const SINGLE = { method: "POST", path: "/runs" } as const;
-const { update: _update, ...entries } = (startRun as unknown as { entries: v.ObjectEntries })
-  .entries;
-const item = v.strictObject({
-  ...entries,
-  requestId: requestIdSchema,
-}) as unknown as v.GenericSchema<unknown, Item>;
+const item = v.strictObject({ ...startEntries, requestId: requestIdSchema });
 const startsAnswer: v.GenericSchema<StartsAnswer> = v.object({
   results: v.array(v.nullable(v.union([startedAnswer, problemAnswer]))),
 });
