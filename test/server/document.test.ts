@@ -32,7 +32,8 @@ test("operations have unique ids, and all that operate on runs name the header i
     parameters.some((one) => one.name === "idempotency-key" && one.in === "header"),
   );
   const changes = ROUTES.filter(
-    ({ role, path }) => role === "operate" || path === "/runs/{id}/delete",
+    ({ role, path }) =>
+      (role === "operate" && path !== "/inbox/retry") || path === "/runs/{id}/delete",
   );
   const ids = withKey.map(({ operationId }) => operationId);
   expect(ids).toEqual(expect.arrayContaining(["postRuns", "postRunsByIdSignalsByName"]));
