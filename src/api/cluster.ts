@@ -203,7 +203,7 @@ export interface ClusterAdmin {
   /**
    * Ends the hold of a cluster that was restored from a backup, or copied from another environment: steps start and timers fire. Stop the
    * old cluster first. Steps that it ran after the backup run again, even those with `atMostOnce`. Has no effect on a cluster that is not held.
-   * Logs the number of {@link dueHandlers}, which start now.
+   * Logs the number of {@link dueHandlers}, which start now, and of the rows that wait in the inbox.
    * @throws {NoQuorumError} if no leader is known within `callTimeout` (10 s).
    * @throws {OutcomeUnknownError} if the release was not confirmed in that time. It is safe to repeat.
    *

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { NO_BYTES } from "../raft/types.ts";
 import { openTransport } from "../runtime/host/open-transport.ts";
+import { countInbox } from "../runtime/inbox-counter.ts";
 import type { StateAt } from "../runtime/log-option.ts";
 import { NodeCore } from "../runtime/node-core.ts";
 import type { OwnParts } from "../runtime/node-parts.ts";
@@ -17,6 +18,7 @@ import { rm } from "../util/files.ts";
 import { openDatabase } from "./database.ts";
 import { HeartbeatThread } from "./heartbeat-thread.ts";
 import { PostgresHost, type PostgresHostOptions } from "./host.ts";
+import { InboxTable } from "./inbox-table.ts";
 import { LocalState } from "./local-state.ts";
 import { readEntries } from "./log.ts";
 import { expectUnused, readSnapshot, restoreSnapshot } from "./snapshots.ts";
@@ -109,6 +111,7 @@ export async function readLog<T>(
   const undo: (() => Promise<void> | void)[] = [() => database.close()];
   try {
     const clusterId = await readClusterId(database);
+    const inbox = await countInbox(new InboxTable(database));
     const dataDir = await temporaryDirectory();
     undo.push(() => rm(dataDir, { recursive: true, force: true }));
     const backend = await LevelBackend.open({ dataDir });
@@ -120,6 +123,7 @@ export async function readLog<T>(
     return await use({
       ...position,
       clusterId,
+      inbox,
       state: local.reader,
       entries: readEntries(database, position.index),
       // No node opens the copy, so its position need not advance.

@@ -6,6 +6,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { createReadStream } from "node:fs";
+import type { InboxCounts } from "../api/inbox.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
 import type { ReadBounds } from "../api/service.ts";
 import { FIRST_REPLICA_ID, ONLY_GROUP } from "../cluster/form.ts";
@@ -54,6 +55,7 @@ import { type KeyRecord, RESTORED_FORMAT_VERSION } from "../storage/journal/reco
 import { LevelBackend } from "../storage/level-backend.ts";
 import { expectRestorable, restoreDirectory } from "../storage/restore.ts";
 import { invariant } from "../util/assert.ts";
+import { countInbox } from "./inbox-counter.ts";
 import type { NodeCore } from "./node-core.ts";
 import { openKeys } from "./node-parts.ts";
 import {
@@ -89,6 +91,8 @@ export async function* streamBackup(
   core: NodeCore,
   bounds: ReadBounds,
 ): AsyncGenerator<Uint8Array, void, undefined> {
+  // Counted first: a row that is delivered meanwhile must not be missing from both the count and the state.
+  const left = leftBehind(core.inbox === null ? undefined : await countInbox(core.inbox));
   const now = core.group.machineTimeNow();
   const { callContext } = core.group;
   // The snapshot is read from disk, so the state that a read would see must be saved first.
@@ -97,12 +101,18 @@ export async function* streamBackup(
   try {
     const { clusterId, nodeId, members } = core.clusterAdmin.info();
     const time = bounds.isLocal === true ? 0 : Math.floor(now);
-    yield* encodeState(snapshot, { clusterId, nodeId, members, time, keys });
+    yield* encodeState(snapshot, { clusterId, nodeId, members, time, keys, ...left });
+    if ("inboxRows" in left) core.logger.warn(left, "the backup omits the rows of the inbox");
   } catch (cause) {
     throw core.lifecycle === "open" ? cause : new RuntimeClosedError({ cause });
   } finally {
     await snapshot.close();
   }
+}
+
+function leftBehind(inbox: InboxCounts | null | undefined): Pick<BackupInfo, "inboxRows"> {
+  const inboxRows = inbox && inbox.waiting.rows + inbox.refused.rows;
+  return inboxRows === undefined || inboxRows === 0 ? {} : { inboxRows };
 }
 
 /** Backs up a stopped node's directory, or with `log` a database, through the last entry that applies. Neither is written to. */
@@ -126,6 +136,7 @@ export async function backupOffline(
       members,
       time: 0,
       keys,
+      ...leftBehind(log.inbox),
     });
     return { ...(await saveBackup(file, bytes, signal)), lastEntry, leftOut };
   };
@@ -169,19 +180,19 @@ function* unsavedEntries(group: GroupStore, peers: { hasAny: boolean }): Generat
 /** Yields the bytes of a backup. Its time is that of the state's last change, or `source.time` if that is later. */
 async function* encodeState(
   { index, term, state }: Pick<OfflineState, "index" | "term" | "state">,
-  source: Pick<BackupInfo, "clusterId" | "nodeId" | "time"> & {
+  source: Pick<BackupInfo, "clusterId" | "nodeId" | "time" | "inboxRows"> & {
     readonly members: readonly unknown[];
     readonly keys: Keys | undefined;
   },
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const { clusterId, nodeId, members, keys } = source;
+  const { members, keys, ...known } = source;
   // A standalone node uses its own level, whatever its state says of members.
   const commandLevel = members.length > 1 ? levelOfState(state) : COMMAND_LEVEL;
   const changedAt = readValue(state, MACHINE_KEY, decodeMachineRecord)?.machineTime ?? 0;
   const time = Math.max(changedAt, source.time);
   const workflows = await workflowsIn(state);
   const encryptionKey = keys?.current ?? null;
-  const info = { clusterId, nodeId, time, index, term, workflows, encryptionKey };
+  const info = { ...known, time, index, term, workflows, encryptionKey };
   const { cipher, keyCheck } = await encryptionOf(keys);
   yield* encodeBackup({ info, commandLevel, keyCheck }, pagesOf(state), cipher);
 }

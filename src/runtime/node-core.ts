@@ -44,6 +44,7 @@ import { watchDivergedRuns } from "./diverged-runs.ts";
 import type { KeySource } from "./host/key-source.ts";
 import type { NodeHost, NodeHostOptions } from "./host/node-host.ts";
 import type { OpenRaftHost, RaftHost } from "./host/raft-host.ts";
+import { countInbox, InboxCounter } from "./inbox-counter.ts";
 import { EVENT_NAMES, EventHub, nodeListener, reachabilityEvents } from "./node-events.ts";
 import { RunClient } from "./run-client.ts";
 
@@ -158,6 +159,8 @@ export class NodeCore {
   readonly logger: Logger;
   /** Handlers for broadcast commands. */
   readonly commands: CommandHandlers;
+  /** Undefined without an inbox. */
+  readonly inboxCounter: InboxCounter | undefined;
   readonly #host: RaftHost;
   readonly #guard: CloseableGuard | undefined;
   readonly #keySource: KeySource | undefined;
@@ -188,6 +191,7 @@ export class NodeCore {
     this.logger = logger;
     this.commands = commands;
     this.#host = host;
+    this.inboxCounter = host.inbox && new InboxCounter(host.inbox, logger);
     this.#guard = options.guard;
     this.#keySource = options.keySource;
     this.#onStopped = options.onStopped;
@@ -323,10 +327,14 @@ export class NodeCore {
         const bounds = callBounds("cluster.release", checked, CALL_TIMEOUT_MS);
         const context = this.group.callContext;
         const { length } = await dueHandlers(context, bounds);
+        const inbox = this.#group?.hold && this.inbox;
+        const inboxRows = inbox ? ((await countInbox(inbox))?.waiting.rows ?? null) : 0;
         const command = { type: "ClusterRelease", requestId: context.parts.ids.id16() } as const;
         await context.proposeCommand(command, "release of the cluster", bounds);
         if (length > 0)
           this.logger.warn({ dueHandlers: length }, "the release starts onFailure workflows");
+        if (inboxRows !== 0)
+          this.logger.warn({ inboxRows }, "the release delivers the rows that wait in the inbox");
       },
       dueHandlers: async (options) => {
         const call = "cluster.dueHandlers";

@@ -3,6 +3,7 @@
  *
  * Invariants: the result has whole entries only, without a gap. Every command that it omits is counted.
  */
+import type { InboxCounts } from "../api/inbox.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
 import { Machine } from "../machine/machine.ts";
 import type { StateChanges, StateReader } from "../model/state/state-reader.ts";
@@ -23,6 +24,8 @@ export interface OfflineLog extends Position {
   readonly clusterId: string;
   readonly state: StateReader;
   readonly entries: Iterable<OfflineEntry> | AsyncIterable<OfflineEntry>;
+  /** Only for a database: the rows of its inbox before the log was read; null if they could not be counted. */
+  readonly inbox?: InboxCounts | null;
   /** Writes changes into `state`, if that is a temporary copy. Otherwise they stay in memory. */
   readonly save?: (changes: StateChanges) => Promise<unknown>;
 }

@@ -43,6 +43,8 @@ export interface BackupInfo {
   readonly workflows: readonly { name: string; version: number; runs: number }[];
   /** Name of the key that a restore needs; null if the backup is not encrypted. */
   readonly encryptionKey: string | null;
+  /** Number of rows in the inbox when the backup began, which it does not include. Absent if there were none; null if they could not be counted. */
+  readonly inboxRows?: number | null;
 }
 
 /** The first block of a backup. It is not encrypted. */
@@ -298,6 +300,9 @@ function checkedHeader({ info, commandLevel, keyCheck }: BackupHeader): BackupHe
         runs: uint64(runs, "runs"),
       })),
       encryptionKey: info.encryptionKey === null ? null : text(info.encryptionKey, "encryptionKey"),
+      ...(info.inboxRows !== undefined && {
+        inboxRows: info.inboxRows === null ? null : uint64(info.inboxRows, "inboxRows"),
+      }),
     },
     commandLevel: uint64(commandLevel, "commandLevel"),
     keyCheck: text(keyCheck, "keyCheck"),
