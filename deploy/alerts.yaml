@@ -47,6 +47,36 @@ groups:
           summary: "Runs of {{ $labels.workflow }} are blocked: {{ $value }}"
           description: Usually the deployed code does not match their histories. Roll it back or fix it.
 
+      # The leader reports the inbox, and max_over_time bridges a change of leader.
+      - alert: RaftworkInboxRefused
+        expr: max by (job) (max_over_time(raftwork_inbox_rows{status="refused"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Rows of the inbox are refused
+          description: Their starts and signals have had no effect. See `raftwork inbox list --status refused`, then retry or discard them.
+
+      # A busy inbox always has rows, so only their age counts.
+      - alert: RaftworkInboxLate
+        expr: max by (job) (max_over_time(raftwork_inbox_oldest_age_seconds{status="waiting"}[2m])) > 600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Rows of the inbox wait for more than 10 minutes
+          description: Often no node has their workflow, or the cluster is held. See `raftwork inbox list --status waiting`.
+
+      # The two rules above have no samples then.
+      - alert: RaftworkInboxUnreadable
+        expr: max by (job) (max_over_time(raftwork_inbox_unreadable[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The leader cannot read the inbox
+          description: The table is locked, or a privilege is missing. The leader's log says which.
+
       # Set the limit to about 80% of your volume. deploy/kubernetes requests 10 GiB.
       - alert: RaftworkDiskFilling
         expr: sum by (job, instance) (raftwork_disk_bytes) > 8 * 1024 ^ 3

@@ -18,6 +18,7 @@ import type {
   ScheduleDescription,
   ScheduledRun,
 } from "../api/description.ts";
+import type { InboxCounts } from "../api/inbox.ts";
 import type { RunMatch } from "../util/search-text.ts";
 import type { BulkAnswer, CauseAnswer } from "../view/causes.ts";
 import type { QueueAnswer, StepQueueAnswer } from "./queues.ts";
@@ -717,7 +718,12 @@ export interface ClusterAnswer {
     | undefined;
   /** Present while a restored cluster is held. `backupTime` is in ms since 1970; the release starts `dueHandlers` `onFailure` workflows. */
   readonly held?:
-    | { readonly backupTime: number; readonly dueHandlers?: number | undefined }
+    | {
+        readonly backupTime: number;
+        readonly dueHandlers?: number | undefined;
+        /** Rows that wait in the inbox. Absent if there are none; null if they could not be counted. */
+        readonly inboxRows?: number | null | undefined;
+      }
     | undefined;
   /** Present while work that is due does not move. */
   readonly stalled?:
@@ -733,6 +739,8 @@ export interface ClusterAnswer {
   readonly deletedAfterMs?: number | undefined;
   /** Present if the log is in a database. `isReachable` is false while the node that responds cannot write to it. */
   readonly database?: { readonly isReachable: boolean } | undefined;
+  /** Recent totals of the inbox, if there is one; null if it cannot be read. */
+  readonly inbox?: InboxCounts | null | undefined;
   /** One-sentence status, such as "2 of 3 voters are reachable: the cluster is available and tolerates no more failures." */
   readonly standing: string;
 }

@@ -1,4 +1,5 @@
 /** The state of a cluster in sentences, for the health probe, the command line and the page. */
+import { rowsText } from "./inbox.ts";
 
 interface Member {
   readonly nodeId: string;
@@ -32,11 +33,21 @@ export const HELD_TEXT =
   "The cluster was restored from a backup, or copied from another environment, and is held: no step starts and no timer fires until it is released";
 
 /** The warning that goes with a release; `backupTime` is formatted. */
-export function releaseWarning(backupTime: string, dueHandlers = 0): string {
-  const steps = `Steps that the old cluster ran after the backup (${backupTime}) may run again, even those with atMostOnce.`;
-  if (dueHandlers === 0) return steps;
+export function releaseWarning(
+  backupTime: string,
+  dueHandlers = 0,
+  inboxRows: number | null = 0,
+): string {
   const runs = dueHandlers === 1 ? "1 ended run" : `${dueHandlers} ended runs`;
-  return `${steps} The release starts the onFailure workflow of ${runs}; see raftwork cluster handlers.`;
+  const rows = inboxRows === null ? "an unknown number of rows" : rowsText(inboxRows, "waiting");
+  return [
+    `Steps that the old cluster ran after the backup (${backupTime}) may run again, even those with atMostOnce.`,
+    dueHandlers !== 0 &&
+      `The release starts the onFailure workflow of ${runs}; see raftwork cluster handlers.`,
+    inboxRows !== 0 && `The release delivers ${rows} of the inbox; see raftwork inbox list.`,
+  ]
+    .filter(Boolean)
+    .join(" ");
 }
 
 /** Describes a stall: `Stalled: no node with the label "gpu" can run a step; video-7 is waiting`. */

@@ -26,7 +26,7 @@ function seriesIn(text: string): string[] {
   );
 }
 
-/** A single node has no samples of peers, blocked runs or certificates. */
+/** A single node has no samples of peers, blocked runs, certificates or an inbox. */
 async function seriesOfLeader(): Promise<string[]> {
   const nodes = ["n1", "n2", "n3"];
   const execution = { idleEvictionMs: 100 };
@@ -39,6 +39,8 @@ async function seriesOfLeader(): Promise<string[]> {
   await cluster.advance(100);
   const series: string[] = [];
   const server = { certificates: [{ expiresAt: 2, warnsAt: 1 }] };
+  const recent = () => ({ waiting: { rows: 0, oldestAgeMs: 0 } });
+  Object.assign(cluster.core(leader), { inboxCounter: { recent } });
   for (const { name, samples } of nodeMetrics(cluster.core(leader), [], server)) {
     for (const { labels, metricName = name } of await samples()) {
       series.push([metricName, ...Object.keys(labels)].join(" "));
@@ -56,7 +58,7 @@ test("every metric and label in the alert rules is one that a node exports", asy
   expect(tested.filter((series) => !exported.has(series))).toEqual([]);
 
   const named = new Set(read("../../deploy/alerts.yaml").match(/raftwork_\w+/g));
-  expect(named.size).toBe(13);
+  expect(named.size).toBe(16);
   expect(new Set(tested.map((series) => series.split(" ")[0]))).toEqual(named);
 });
 

@@ -59,7 +59,7 @@ test("promtool accepts the alert rules, and each fires when it should", async ()
   const rules = pathOf("../../deploy/alerts.yaml");
   expect(await promtool(["check", "rules", rules])).toEqual({
     code: 0,
-    said: expect.stringContaining("SUCCESS: 12 rules found"),
+    said: expect.stringContaining("SUCCESS: 15 rules found"),
   });
   expect(await promtool(["test", "rules", pathOf("testdata/alert-cases.yaml")])).toEqual({
     code: 0,

@@ -1,6 +1,7 @@
 /** Schemas for the types in answers.ts, used by the OpenAPI document and by tests. */
 import * as v from "valibot";
 import { STEP_WAITS } from "../../api/description.ts";
+import type { InboxCounts } from "../../api/inbox.ts";
 import type {
   ApprovalsAnswer,
   AsOf,
@@ -387,6 +388,13 @@ export const workflowsAnswer: v.GenericSchema<WorkflowsAnswer> = v.object({
   since: v.number(),
 });
 
+const inboxCount = v.object({ rows: v.number(), oldestAgeMs: v.number(), lastId: v.number() });
+/** The totals of the inbox. */
+export const inboxCounts: v.GenericSchema<InboxCounts> = v.object({
+  waiting: inboxCount,
+  refused: inboxCount,
+});
+
 /** `GET /cluster`. */
 export const clusterAnswer: v.GenericSchema<ClusterAnswer> = v.object({
   asOf,
@@ -415,7 +423,13 @@ export const clusterAnswer: v.GenericSchema<ClusterAnswer> = v.object({
   encryption: v.optional(
     v.object({ currentKey: v.string(), keysInUse: v.array(v.string()), hasPlaintext: v.boolean() }),
   ),
-  held: v.optional(v.object({ backupTime: v.number(), dueHandlers: v.optional(v.number()) })),
+  held: v.optional(
+    v.object({
+      backupTime: v.number(),
+      dueHandlers: v.optional(v.number()),
+      inboxRows: v.optional(nullableNumber),
+    }),
+  ),
   stalled: v.optional(
     v.object({
       reason: v.string(),
@@ -426,6 +440,7 @@ export const clusterAnswer: v.GenericSchema<ClusterAnswer> = v.object({
   ),
   deletedAfterMs: v.optional(v.number()),
   database: v.optional(v.object({ isReachable: v.boolean() })),
+  inbox: v.optional(v.nullable(inboxCounts)),
   standing: v.string(),
 });
 

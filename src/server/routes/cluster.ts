@@ -138,13 +138,16 @@ function messagesOf(
 }
 
 async function clusterOf(node: ServedNode): Promise<ClusterAnswer> {
+  const { inboxCounter } = node.core;
+  const inbox = inboxCounter && (await inboxCounter.recent());
   const { nodeId: _asked, ...stats } = await node.runtime.cluster.stats();
   // A local read: this route also answers without a quorum.
   const held = stats.held && {
     ...stats.held,
     dueHandlers: (await heldHandlers(node.core.group.reader.state)).length,
+    ...(inboxCounter && inbox?.waiting.rows !== 0 && { inboxRows: inbox?.waiting.rows ?? null }),
   };
-  return { asOf: node.asOf(), ...stats, ...(held && { held }), standing: quorumText(stats) };
+  return { asOf: node.asOf(), ...stats, ...(held && { held }), inbox, standing: quorumText(stats) };
 }
 
 const duration = v.union([v.number(), v.string()]);

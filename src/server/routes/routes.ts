@@ -6,6 +6,7 @@ import { backupRoute } from "./backup.ts";
 import { causeRoutes } from "./causes.ts";
 import { clusterCalls, clusterReads } from "./cluster.ts";
 import { forkPreviewRoutes } from "./fork-preview.ts";
+import { inboxRoutes } from "./inbox.ts";
 import { promiseRoutes } from "./promises.ts";
 import { queueCalls } from "./queues.ts";
 import { type Route, route } from "./route.ts";
@@ -33,6 +34,7 @@ export const ROUTES: readonly Route[] = [
   ...clusterCalls,
   backupRoute,
   ...queueCalls,
+  ...inboxRoutes,
   ...sessionRoutes,
   route({
     method: "GET",

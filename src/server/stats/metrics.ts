@@ -4,6 +4,7 @@
  */
 
 import { setTimeout as delay } from "node:timers/promises";
+import type { InboxCount } from "../../api/inbox.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { RunEvent } from "../../model/history-event.ts";
@@ -220,6 +221,7 @@ export function nodeMetrics(
   const metrics = [
     ...runMetrics(core),
     ...more,
+    ...inboxMetrics(core),
     ...timeMetrics(core, figures),
     ...raftMetrics(core, figures),
     ...certificateMetrics(figures, server),
@@ -285,6 +287,24 @@ function runMetrics({ group }: NodeCore): Metric[] {
           value: ofLeader(value),
         }));
       },
+    ),
+  ];
+}
+
+function inboxMetrics({ group, inboxCounter }: NodeCore): Metric[] {
+  if (inboxCounter === undefined) return [];
+  const counts = async () => (group.leads ? inboxCounter.recent() : undefined);
+  const byStatus = (value: (count: InboxCount) => number) => async () =>
+    Object.entries((await counts()) ?? {}).map(([status, count]) => ({
+      labels: { status },
+      value: value(count),
+    }));
+  const [rows, age] = [byStatus((all) => all.rows), byStatus((all) => all.oldestAgeMs / 1000)];
+  return [
+    gauge("inbox_rows", "Undelivered rows of the inbox; only on the leader", rows),
+    gauge("inbox_oldest_age_seconds", "Age of the inbox's oldest row; only on the leader", age),
+    gauge("inbox_unreadable", "1 if this node leads and cannot count the inbox", async () =>
+      one((await counts()) === null),
     ),
   ];
 }

@@ -270,3 +270,48 @@ tests:
             exp_annotations:
               summary: "cedar is far behind the leader, or down"
               description: With the embedded log, the cluster tolerates one failure fewer. Check that node's process, disk and network.
+
+  - name: an inbox in trouble, through a change of leader, and a busy one with a long transaction and a short lock
+    interval: 1m
+    input_series:
+      - series: 'raftwork_inbox_rows{job="shop",instance="a",status="refused"}'
+        values: 1x2 stale
+      - series: 'raftwork_inbox_rows{job="shop",instance="b",status="refused"}'
+        values: _x4 1x6 0x10
+      - series: 'raftwork_inbox_oldest_age_seconds{job="shop",instance="b",status="waiting"}'
+        values: 610+60x10 0x10
+      - series: 'raftwork_inbox_unreadable{job="shop",instance="b"}'
+        values: 1x10 0x10
+      - series: 'raftwork_inbox_rows{job="busy",instance="c",status="waiting"}'
+        values: 50000x20
+      - series: 'raftwork_inbox_rows{job="busy",instance="c",status="refused"}'
+        values: 0x20
+      - series: 'raftwork_inbox_oldest_age_seconds{job="busy",instance="c",status="waiting"}'
+        values: 20x4 3600 20x15
+      - series: 'raftwork_inbox_unreadable{job="busy",instance="c"}'
+        values: 0x4 1 0x15
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: RaftworkInboxRefused
+        exp_alerts:
+          - exp_labels: { job: shop, severity: warning }
+            exp_annotations:
+              summary: Rows of the inbox are refused
+              description: Their starts and signals have had no effect. See `raftwork inbox list --status refused`, then retry or discard them.
+      - { eval_time: 14m, alertname: RaftworkInboxRefused, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: RaftworkInboxLate
+        exp_alerts:
+          - exp_labels: { job: shop, severity: warning }
+            exp_annotations:
+              summary: Rows of the inbox wait for more than 10 minutes
+              description: Often no node has their workflow, or the cluster is held. See `raftwork inbox list --status waiting`.
+      - { eval_time: 14m, alertname: RaftworkInboxLate, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: RaftworkInboxUnreadable
+        exp_alerts:
+          - exp_labels: { job: shop, severity: warning }
+            exp_annotations:
+              summary: The leader cannot read the inbox
+              description: The table is locked, or a privilege is missing. The leader's log says which.
+      - { eval_time: 14m, alertname: RaftworkInboxUnreadable, exp_alerts: [] }
