@@ -41,7 +41,7 @@ export function readOnlyText(): string {
 }
 
 /** Routes that never need a quorum, and so have no `consistency`. */
-const ALWAYS_LOCAL = /^\/(me|session|cluster|cluster\/figures)$/;
+const ALWAYS_LOCAL = /^\/(me|session|inbox|cluster|cluster\/figures)$/;
 /** Aborts the linearizable reads in flight when the quorum is lost. */
 let quorumLost = new AbortController();
 

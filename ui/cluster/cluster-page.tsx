@@ -10,6 +10,7 @@ import { me } from "../app/live.ts";
 import { Loading } from "../parts/icons.tsx";
 import { cluster } from "./cluster-state.ts";
 import { Figures } from "./figures.tsx";
+import { Inbox } from "./inbox.tsx";
 import { MemberActions } from "./member-actions.tsx";
 import { memberState } from "./trouble.tsx";
 
@@ -25,6 +26,7 @@ export function ClusterPage() {
           {known.stalled && <p class="problem">{stallText(known.stalled)}.</p>}
           <p>{known.standing}</p>
           <Members members={known.members} brokenLinks={known.brokenLinks} />
+          <Inbox />
           <Figures />
           <p class="hint">
             Cluster {known.clusterId}, term {known.term}

@@ -41,7 +41,7 @@ export function HeldBanner() {
         >
           <p>
             Stop the old cluster first.{" "}
-            {releaseWarning(clockText(held.backupTime), held.dueHandlers)}
+            {releaseWarning(clockText(held.backupTime), held.dueHandlers, held.inboxRows)}
           </p>
         </Dialog>
       )}

@@ -2,6 +2,7 @@
 import type { BrokenLinkAnswer, ClusterAnswer, MemberAnswer } from "../../src/http/answers.ts";
 import { hasBrokenLink, stallText } from "../../src/view/cluster.ts";
 import { lengthText } from "../../src/view/format.ts";
+import { rowsText } from "../../src/view/inbox.ts";
 import { type Address, follow, linkTo } from "../app/address.ts";
 import { hasQuorum } from "../app/api.ts";
 import { cluster } from "./cluster-state.ts";
@@ -28,6 +29,19 @@ function stalledRun(stalled: ClusterAnswer["stalled"]): Partial<Address> | null 
   return run === undefined ? null : { page: "runs", run, number: null, at: null };
 }
 
+/** Age from which a waiting row of the inbox is a trouble, in ms. */
+const INBOX_LATE_MS = 60_000;
+
+function inboxTrouble(): string | false {
+  const { inbox, database } = cluster.value ?? {};
+  if (!inbox) return inbox === null && database?.isReachable === true && "Inbox unreadable";
+  const parts = [
+    inbox.refused.rows > 0 && rowsText(inbox.refused.rows, "refused"),
+    inbox.waiting.oldestAgeMs > INBOX_LATE_MS && rowsText(inbox.waiting.rows, "waiting"),
+  ].filter((text) => text !== false);
+  return parts.length > 0 && `Inbox: ${parts.join(", ")}`;
+}
+
 /** Names all troubles, the worst first, and links to a run that is stalled, or to the cluster page. */
 export function Trouble() {
   const { members = [], brokenLinks = [], held, stalled, deletedAfterMs } = cluster.value ?? {};
@@ -39,6 +53,7 @@ export function Trouble() {
     down.length === 1 && `${down[0]?.nodeId} is down`,
     down.length > 1 && `${down.length} nodes are down`,
     brokenLinks.length > 0 && "Broken links",
+    inboxTrouble(),
     deletedAfterMs !== undefined && `retention.runs frees ids after ${lengthText(deletedAfterMs)}`,
   ].filter((text) => text !== false);
   const target = (hasQuorum.value && stalledRun(stalled)) || ({ page: "cluster" } as const);
