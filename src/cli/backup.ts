@@ -6,6 +6,7 @@ import type { RuntimeOptions } from "../runtime/options.ts";
 import type { BackupInfo } from "../storage/backup-file.ts";
 import { byteText } from "../util/byte-text.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
+import { rowsText } from "../view/inbox.ts";
 import { commandText } from "../workflow/apply/failed-entry.ts";
 import { ApiClient, type ServerFlags } from "./api-client.ts";
 import { CommandError, EXIT } from "./command-error.ts";
@@ -40,6 +41,12 @@ export async function backup(file: string, config: ConfigFlags, flags: BackupFla
     ...summary(info),
     ...logLines(info),
   ]);
+  if (info.inboxRows === undefined) return;
+  const rows =
+    info.inboxRows === null
+      ? "the inbox, whose rows could not be counted"
+      : `${rowsText(info.inboxRows, "undelivered")} of the inbox`;
+  process.stderr.write(`Warning: the backup omits ${rows}.\n`);
 }
 
 /** Returns the server of a backup, or with `--offline` the options that name its data. */
@@ -66,10 +73,11 @@ function logLines({
   lastEntry,
   leftOut,
   commitIndex,
+  inboxRows,
 }: Partial<OfflineBackup>): string[] {
   if (lastEntry === undefined) return [];
   const lines = [
-    `It has the log through entry ${index}.${leftOut ? "" : " Nothing was left out."}`,
+    `It has the log through entry ${index}.${leftOut || inboxRows !== undefined ? "" : " Nothing was left out."}`,
   ];
   if (leftOut) {
     const { failed, reason, commandCount, commands } = leftOut;

@@ -173,15 +173,21 @@ export async function release(flags: MemberFlags): Promise<void> {
   const { held } = await client.request<ClusterAnswer>("/cluster");
   if (held !== undefined && flags.yes !== true) {
     process.stderr.write(
-      `${releaseWarning(new Date(held.backupTime).toISOString(), held.dueHandlers)}\n`,
+      `${releaseWarning(new Date(held.backupTime).toISOString(), held.dueHandlers, held.inboxRows)}\n`,
     );
   }
   // Sent in any case: a node that has just joined may not know of the hold yet.
   await client.request("/cluster/release", { body: {} });
   const wasHeld = held !== undefined;
-  const dueHandlers = held?.dueHandlers ?? 0;
-  const text = `cluster released${dueHandlers === 0 ? "" : `; onFailure workflows that start: ${dueHandlers}`}`;
-  write(flags, { released: wasHeld, dueHandlers }, wasHeld ? text : "the cluster is not held");
+  const { dueHandlers = 0, inboxRows } = held ?? {};
+  const rows =
+    inboxRows === undefined ? "" : `; waiting rows of the inbox: ${inboxRows ?? "unknown"}`;
+  const text = `cluster released${dueHandlers === 0 ? "" : `; onFailure workflows that start: ${dueHandlers}`}${rows}`;
+  write(
+    flags,
+    { released: wasHeld, dueHandlers, inboxRows },
+    wasHeld ? text : "the cluster is not held",
+  );
 }
 
 /** Lists or drops the `onFailure` workflows that a release would start. @throws {CommandError} */

@@ -7,6 +7,7 @@ import type { Change, ChangeFlags, ForkFlags } from "./changes.ts";
 import type { MemberFlags } from "./cluster.ts";
 import type { DescribeFlags } from "./describe.ts";
 import type { HistoryFlags } from "./history.ts";
+import type { InboxFlags } from "./inbox.ts";
 import type { CountFlags, ListFlags } from "./list.ts";
 import type { MessageFlags } from "./messages.ts";
 import type { OpenFlags } from "./open.ts";
@@ -27,6 +28,7 @@ export function addRunCommands(raftwork: Command): void {
   addStepChanges(raftwork);
   addForks(raftwork);
   addQueues(raftwork);
+  addInbox(raftwork);
   addReplay(raftwork);
 }
 
@@ -465,6 +467,31 @@ function addQueues(raftwork: Command): void {
       const { limitQueue } = await import("./queue.ts");
       await limitQueue(name, flags);
     });
+}
+
+function addInbox(raftwork: Command): void {
+  const inbox = raftwork.command("inbox").description("manage undelivered rows of the inbox");
+  const command = (usage: string, description: string): Command =>
+    withServerFlags(inbox.command(usage).description(description)).addOption(
+      new Option("-s, --status <status>", "the rows with a status").choices(["waiting", "refused"]),
+    );
+  command("list", "list the rows that wait or are refused, oldest first")
+    .option("-n, --limit <count>", "maximum number of rows", "100")
+    .addOption(new Option("-a, --all", "list all rows").conflicts("limit"))
+    .action(async (flags: InboxFlags & { limit: string }) => {
+      await (await import("./inbox.ts")).listInbox(flags);
+    });
+  for (const [action, description] of [
+    ["retry", "try rows that have an error again"],
+    ["discard", "delete rows, so that they are never delivered"],
+  ] as const) {
+    command(`${action} [row...]`, description)
+      .option("-a, --all", "all rows")
+      .option("-y, --yes", "do not ask for confirmation")
+      .action(async (ids: readonly string[], flags: InboxFlags) => {
+        await (await import("./inbox.ts")).repairInbox(action, ids, flags);
+      });
+  }
 }
 
 function addReplay(raftwork: Command): void {

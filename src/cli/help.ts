@@ -29,7 +29,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     "dismiss",
     "delete",
   ],
-  "Manage the cluster:": ["cluster", "queue", "schedule", "token", "audit"],
+  "Manage the cluster:": ["cluster", "queue", "schedule", "inbox", "token", "audit"],
   "Manage data:": ["backup", "restore", "check", "postgres"],
   "Set up this command:": ["context", "completion", "help"],
 };
