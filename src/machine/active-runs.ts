@@ -77,6 +77,8 @@ const CANCEL_REQUESTED = 2 ** 29;
 const PAUSED = 2 ** 28;
 /** Set if the run executed from `startedAt` on, as most do, so that it needs no entry in `executionStarts`. Not stored. */
 const STARTED_AT_ONCE = 2 ** 27;
+/** Set if this node has applied the start of a queued run, and seen no run timeout. Not stored. */
+const NO_TIMEOUT = 2 ** 26;
 
 /** Seq of the Pause of each paused run. Few runs are paused, so this saves a field on all others. */
 const pauseSeqs = new WeakMap<MachineRun, number>();
@@ -102,7 +104,7 @@ export class MachineRun implements ActiveRun, TailOwner {
   tail: RowTail | null = null;
   readonly #workflow: CountedWorkflow;
   readonly #runId: string;
-  /** Bits of RUN_FLAGS, and CANCEL_REQUESTED, PAUSED and STARTED_AT_ONCE. */
+  /** Bits of RUN_FLAGS, and CANCEL_REQUESTED, PAUSED, STARTED_AT_ONCE and NO_TIMEOUT. */
   #bits: number;
   /** A single pending operation is stored without a map. Most sleeping runs have just one, and a map would be half of their memory. */
   #pending: PendingOperation | Map<string, PendingOperation> | null = null;
@@ -207,8 +209,17 @@ export class MachineRun implements ActiveRun, TailOwner {
     else executionStarts.set(this, machineTime);
   }
 
+  /** If false, the run's admission need not read its start. */
+  get mayHaveTimeout(): boolean {
+    return (this.#bits & NO_TIMEOUT) === 0;
+  }
+
+  queuedWithoutTimeout(): void {
+    this.#bits |= NO_TIMEOUT;
+  }
+
   get flags(): number {
-    return this.#bits & ~(CANCEL_REQUESTED | PAUSED | STARTED_AT_ONCE);
+    return this.#bits & ~(CANCEL_REQUESTED | PAUSED | STARTED_AT_ONCE | NO_TIMEOUT);
   }
 
   is(flag: RunFlag): boolean {

@@ -69,7 +69,8 @@ export function putQueueEntry(
   changes: BatchChanges,
 ): void {
   const { key, deadline } = options;
-  putOperation(run, { ...options, attempt: 0, progress: null }, { details: null, changes });
+  // The spread is last, because V8 adds each property after a leading one on a slow path.
+  putOperation(run, { attempt: 0, progress: null, ...options }, { details: null, changes });
   if (deadline !== null) changes.effects.push({ type: "timerSet", run, key, deadline, attempt: 0 });
 }
 
@@ -343,11 +344,15 @@ function putOperation(
   changes.runs.setPending(run, operation);
   const { failure, lastHeartbeat } = details ?? NO_DETAILS;
   const { startedAttempt = 0, interruptions = 0, replicaId = 0, uncounted } = progress ?? {};
-  const steps = { attempt, failure, startedAttempt, interruptions, lastHeartbeat, replicaId };
   const [parking, isInDoubt] = [progress?.isParked && details?.parking, progress?.isInDoubt];
   const record = {
     deadline,
-    ...steps,
+    attempt,
+    failure,
+    startedAttempt,
+    interruptions,
+    lastHeartbeat,
+    replicaId,
     uncounted,
     parking,
     isInDoubt,

@@ -387,6 +387,7 @@ function admit(run: MachineRun, place: QueueEntry, changes: BatchChanges): void 
 
 /** Returns the run timeout in ms, counted from when the function is called; 0 for none. */
 function runTimeoutOf(run: MachineRun, changes: BatchChanges): number {
+  if (!run.mayHaveTimeout) return 0;
   const row = run.tail?.row(0);
   const record =
     row === undefined

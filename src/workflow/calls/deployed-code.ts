@@ -14,7 +14,7 @@ import { Overdue } from "../../util/overdue.ts";
 
 interface DeployedCodeOptions {
   readonly nodeId: string;
-  readonly machine: () => Machine;
+  readonly applyLoop: { readonly machine: Machine; readonly appliedIndex: number };
   readonly logger: Logger;
 }
 
@@ -28,6 +28,11 @@ export class DeployedCode {
   readonly #options: DeployedCodeOptions;
   readonly #absent = new Overdue(DEPLOYMENT_MS);
   readonly #lacking = new Overdue(DEPLOYMENT_MS);
+  /** The workflows of the other members, which each start by name would otherwise read from the state. */
+  #others: {
+    appliedIndex: number;
+    members: (readonly [string, readonly PublishedWorkflow[]])[];
+  } | null = null;
   #checkedAt = 0;
   /** A clock that stops while no leader is known, in ms. */
   #ledMs = 0;
@@ -51,23 +56,29 @@ export class DeployedCode {
 
   /** Returns the versions of a workflow on the other members. "present" leaves out those that have been unreachable for a minute. */
   versionsOf(name: string, among?: "present"): readonly number[] {
-    const { machine, nodeId: ownId } = this.#options;
-    const { members } = machine().members();
-    return members.flatMap(({ nodeId }) => {
-      if (nodeId === ownId || (among === "present" && this.#absent.keys.has(nodeId))) return [];
-      return this.#workflowsOf(nodeId).find((one) => one.name === name)?.versions ?? [];
+    const { applyLoop, nodeId: ownId } = this.#options;
+    if (this.#others?.appliedIndex !== applyLoop.appliedIndex) {
+      const ids = applyLoop.machine.members().members.map(({ nodeId }) => nodeId);
+      const members = ids
+        .filter((id) => id !== ownId)
+        .map((id) => [id, this.#workflowsOf(id)] as const);
+      this.#others = { appliedIndex: applyLoop.appliedIndex, members };
+    }
+    return this.#others.members.flatMap(([nodeId, workflows]) => {
+      if (among === "present" && this.#absent.keys.has(nodeId)) return [];
+      return workflows.find((one) => one.name === name)?.versions ?? [];
     });
   }
 
   /** Takes a sample. A node of a cluster calls it several times a second. */
   check({ members, leaderNodeId }: ClusterInfo, nowMs: number): void {
-    const { machine, logger } = this.#options;
+    const { applyLoop, logger } = this.#options;
     if (leaderNodeId !== null) this.#ledMs += nowMs - this.#checkedAt;
     this.#checkedAt = nowMs;
     const absent = members.flatMap(({ nodeId, isConnected }) => (isConnected ? [] : [nodeId]));
     this.#absent.check(absent, this.#ledMs);
     if (leaderNodeId === null) return;
-    const inUse = members.length > 1 ? [...machine().workflowsInUse()] : [];
+    const inUse = members.length > 1 ? [...applyLoop.machine.workflowsInUse()] : [];
     const ofLeader = inUse.length > 0 ? this.#workflowsOf(leaderNodeId) : [];
     const lacking = inUse
       .filter((used) => !isPublished(ofLeader, used))
@@ -85,7 +96,7 @@ export class DeployedCode {
   }
 
   #workflowsOf(nodeId: string): readonly PublishedWorkflow[] {
-    return this.#options.machine().published(nodeId)?.workflows ?? [];
+    return this.#options.applyLoop.machine.published(nodeId)?.workflows ?? [];
   }
 }
 

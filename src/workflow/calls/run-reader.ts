@@ -145,7 +145,7 @@ export class RunReader {
 
   constructor(options: RunReaderOptions) {
     this.#options = options;
-    this.deployedCode = new DeployedCode({ ...options, machine: () => options.applyLoop.machine });
+    this.deployedCode = new DeployedCode(options);
   }
 
   /** The applied state, for the reads that only the server makes. A snapshot replaces it, so it must not be kept across an `await`. */
