@@ -26,6 +26,8 @@ export interface ConnectOptions {
   token?: string | (() => string | Promise<string>) | undefined;
   /** How long a call is retried, at most 5 minutes. @defaultValue "10s" */
   callTimeout?: Duration | undefined;
+  /** Number of calls that are sent at a time; the others wait. Four times as many waits for results keep a request open. @defaultValue 64 */
+  concurrency?: number | undefined;
   /** Sends the requests: for a proxy, a private certificate authority or a client certificate. @defaultValue the global `fetch` */
   fetch?: ((url: URL, init: RequestInit) => Promise<Response>) | undefined;
   /** Their `metadata` functions add to each start. A client runs no steps, so it never calls `step`. @defaultValue none */
@@ -69,14 +71,17 @@ export class HttpClient extends RunClient implements RemoteClient {
     parts: Pick<RemoteServiceOptions, "scheduler" | "ids" | "pollMs">,
   ) {
     const checked = optionsObject("connect", options, {
-      known: ["urls", "token", "callTimeout", "fetch", "interceptors"],
+      known: ["urls", "token", "callTimeout", "concurrency", "fetch", "interceptors"],
     });
     const {
       token,
       callTimeout = "10s",
+      concurrency = 64,
       fetch = (url, init) => globalThis.fetch(url, init),
     } = checked;
     if (typeof fetch !== "function") refuse("fetch", "a function", describeValue(fetch));
+    if (!Number.isSafeInteger(concurrency) || concurrency < 1)
+      refuse("concurrency", "a whole number of at least 1", describeValue(concurrency));
     if (token !== undefined && typeof token !== "function") checkToken(token);
     const callTimeoutMs = checkCallTimeout(
       parseDuration(callTimeout, "connect.callTimeout"),
@@ -91,7 +96,7 @@ export class HttpClient extends RunClient implements RemoteClient {
       fetch,
       scheduler: parts.scheduler,
     });
-    const service = new RemoteService({ ...parts, sender, callTimeoutMs });
+    const service = new RemoteService({ ...parts, sender, callTimeoutMs, concurrency });
     super({
       service: () => service,
       bulkSender: () => new StartGroups({ ...parts, service }).send,

@@ -17,6 +17,7 @@ import {
 } from "../errors/index.ts";
 import type * as http from "../http/answers.ts";
 import * as serverErrors from "../http/errors.ts";
+import type { AwaitedResult } from "../http/pending.ts";
 import { decodeInput, exactFailure, exactOf, failureFrom, payloadOf } from "../http/values.ts";
 import { ALL_RUNS } from "../model/base/names.ts";
 import type { Outcome } from "../model/commands/command.ts";
@@ -39,12 +40,15 @@ import {
   type Reply,
   type Sender,
 } from "./sender.ts";
+import { SharedChecks } from "./shared-checks.ts";
+import { Slots } from "./slots.ts";
 
 export interface RemoteServiceOptions {
   readonly sender: Sender;
   readonly ids: IdSource;
   readonly scheduler: Scheduler;
   readonly callTimeoutMs: number;
+  readonly concurrency: number;
   /** Longest wait of one request, in ms. A longer wait is a chain of requests, because proxies end long ones. */
   readonly pollMs: number;
 }
@@ -57,10 +61,13 @@ interface ApiCall
   readonly accept?: string;
   /** For error messages. @defaultValue method and path */
   readonly name?: string;
+  /** A long poll takes no slot. */
+  readonly isLong?: boolean;
 }
 
 /** A cluster has one group. */
 const GROUP = 1;
+const LONG_POLLS_PER_SLOT = 4;
 const RECORDING = "text/x-raftwork-history";
 /** Classes that `errorOf` does not restore. */
 const NOT_REVIVED = [ValidationError, ...Object.values(serverErrors)];
@@ -75,9 +82,18 @@ export class RemoteService implements api.WorkflowService {
   readonly #options: RemoteServiceOptions;
   /** The cluster's clock minus this machine's, as of the last description, in ms. */
   #clockOffsetMs = 0;
+  readonly #slots: Slots;
+  readonly #checks: SharedChecks;
+  #longPolls = 0;
 
   constructor(options: RemoteServiceOptions) {
     this.#options = options;
+    const { bounded } = options.sender;
+    this.#slots = new Slots(options.concurrency, bounded);
+    this.#checks = new SharedChecks(async (results) => {
+      const call = { parts: ["pending"], body: { results } };
+      return (await this.#read<{ pending: boolean[] }>(call, this.#pollBounds())).pending;
+    }, bounded);
   }
 
   start(
@@ -151,30 +167,25 @@ export class RemoteService implements api.WorkflowService {
   }
 
   async ending(target: api.RunTarget, bounds: api.WaitBounds): Promise<api.RunEnding> {
-    let { runNumber } = target;
-    for (const poll = this.#polls(bounds); ; ) {
-      const { isLast, ...wait } = poll();
-      const call = { ...runCall({ ...target, runNumber }, "result"), ...wait };
-      const answer = await this.#read<http.ResultAnswer>(call, this.#pollBounds(bounds));
-      const { workflowId, status, error } = answer;
-      const failure = answer.failure && failureFrom(answer.failure);
+    const answer = await this.#wait<http.ResultAnswer>(
+      bounds,
       // Later requests wait for the same run, even if another one starts under its workflow id.
-      ({ runNumber } = answer);
-      if (status === "completed") {
-        const outcome = {
-          type: "value",
-          payload: visiblePayload(answer, answer.areValuesHidden),
-        } as const;
-        return { runNumber, status, outcome, reason: null };
-      }
-      if (status !== "running") {
-        const outcome = failure === undefined ? null : ({ type: "failure", failure } as const);
-        return { runNumber, status, outcome, reason: error?.message || null };
-      }
-      if (!isLast()) continue;
-      const standstill = failure === undefined ? null : errorOf(failure);
-      throw new WaitTimeoutError({ workflowId, timeoutMs: bounds.timeoutMs ?? 0, standstill });
+      (last) => runCall({ ...target, runNumber: (last ?? target).runNumber }, "result"),
+      ({ workflowId, runNumber, status }) =>
+        status === "running" ? { workflowId, runNumber } : null,
+    );
+    const { workflowId, runNumber, status, error } = answer;
+    const failure = answer.failure && failureFrom(answer.failure);
+    if (status === "completed") {
+      const payload = visiblePayload(answer, answer.areValuesHidden);
+      return { runNumber, status, outcome: { type: "value", payload }, reason: null };
     }
+    if (status !== "running") {
+      const outcome = failure === undefined ? null : ({ type: "failure", failure } as const);
+      return { runNumber, status, outcome, reason: error?.message || null };
+    }
+    const standstill = failure === undefined ? null : errorOf(failure);
+    throw new WaitTimeoutError({ workflowId, timeoutMs: bounds.timeoutMs ?? 0, standstill });
   }
 
   async fork(
@@ -274,16 +285,15 @@ export class RemoteService implements api.WorkflowService {
     bounds: api.WaitBounds,
   ): Promise<Outcome> {
     const parts = ["runs", workflowId, "updates", update.name, update.updateId];
-    for (const poll = this.#polls(bounds); ; ) {
-      const { isLast, ...wait } = poll();
-      const answer = await this.#read<http.MessageAnswer>(
-        { parts, ...wait },
-        this.#pollBounds(bounds),
-      );
-      if (answer.updateId === undefined)
-        return { type: "value", payload: visiblePayload(answer, answer.isHidden) };
-      if (isLast()) throw new WaitTimeoutError({ workflowId, timeoutMs: bounds.timeoutMs ?? 0 });
-    }
+    const answer = await this.#wait<http.MessageAnswer>(
+      bounds,
+      () => ({ parts }),
+      ({ updateId }) =>
+        updateId === undefined ? null : { workflowId, update: { name: update.name, updateId } },
+    );
+    if (answer.updateId === undefined)
+      return { type: "value", payload: visiblePayload(answer, answer.isHidden) };
+    throw new WaitTimeoutError({ workflowId, timeoutMs: bounds.timeoutMs ?? 0 });
   }
 
   settlePromise(promiseId: string, outcome: Outcome, bounds: api.CallBounds): Promise<void> {
@@ -462,14 +472,36 @@ export class RemoteService implements api.WorkflowService {
     return cluster.members.map(({ nodeId }) => nodeId);
   }
 
-  /** Returns a function that plans the next request of a wait. After it, `isLast` says whether the wait has timed out. */
-  #polls({
-    timeoutMs = Infinity,
-  }: api.WaitBounds): () => { pollMs: number; isLast: () => boolean } {
-    const { scheduler, pollMs } = this.#options;
-    const until = scheduler.now() + timeoutMs;
+  /**
+   * Repeats a request until nothing is pending in its answer or the wait times out, and returns the last answer.
+   * No wait queues for a long poll, because it would wait for other runs to end.
+   */
+  async #wait<T>(
+    bounds: api.WaitBounds,
+    callAfter: (last?: T) => ApiCall,
+    pendingIn: (answer: T) => AwaitedResult | null,
+  ): Promise<T> {
+    const { scheduler, pollMs, concurrency } = this.#options;
+    const until = scheduler.now() + (bounds.timeoutMs ?? Infinity);
     const leftMs = (): number => Math.max(0, until - scheduler.now());
-    return () => ({ pollMs: Math.min(pollMs, leftMs()), isLast: () => leftMs() === 0 });
+    for (let answer: T | undefined; ; ) {
+      const isLong = this.#longPolls < concurrency * LONG_POLLS_PER_SLOT;
+      const call = {
+        ...callAfter(answer),
+        isLong,
+        pollMs: isLong ? Math.min(pollMs, leftMs()) : 0,
+      };
+      if (isLong) this.#longPolls += 1;
+      try {
+        answer = await this.#read<T>(call, this.#pollBounds(bounds));
+      } finally {
+        if (isLong) this.#longPolls -= 1;
+      }
+      const pending = pendingIn(answer);
+      if (pending === null || leftMs() === 0) return answer;
+      const timeoutMs = until === Infinity ? undefined : leftMs();
+      if (!isLong) await this.#checks.wait(pending, { ...bounds, timeoutMs });
+    }
   }
 
   #pollBounds(bounds?: api.WaitBounds): api.CallBounds {
@@ -477,7 +509,8 @@ export class RemoteService implements api.WorkflowService {
   }
 
   #pageCall(call: ApiCall, { from, wait }: api.EventsRequest): ApiCall {
-    return { ...call, query: { ...call.query, from }, pollMs: wait ? this.#options.pollMs : 0 };
+    const pollMs = wait ? this.#options.pollMs : 0;
+    return { ...call, query: { ...call.query, from }, pollMs, isLong: wait };
   }
 
   async #change<T = void>(call: ApiCall, bounds: api.CallBounds): Promise<T> {
@@ -495,7 +528,7 @@ export class RemoteService implements api.WorkflowService {
     const consistency =
       bounds.isLocal === true && bounds.isContinued !== true ? "local" : undefined;
     const method = body === undefined ? "GET" : "POST";
-    const sent = await sender.send({
+    const request: Outgoing = {
       ...call,
       ...bounds,
       method,
@@ -504,7 +537,8 @@ export class RemoteService implements api.WorkflowService {
       path: `api/v1/${parts.map(pathPart).join("/")}`,
       query: { ...call.query, consistency, values: "exact" },
       headers: { ...activeTracing(WARNINGS)?.activeHeaders(), accept },
-    });
+    };
+    const sent = await (call.isLong ? sender.send(request) : sender.sendIn(this.#slots, request));
     if (sent.type === "reply") return checked(sent.reply, accept);
     const reason = "check that a node runs there and calls serve()";
     const peer = sent.failures.join(" or ");

@@ -10,7 +10,8 @@ import type { ProblemAnswer } from "../http/answers.ts";
 import { DEDUPE_WINDOW_MS } from "../model/base/limits.ts";
 import { ChurnSet } from "../util/churn-map.ts";
 import type { Scheduler } from "../util/scheduler.ts";
-import { type BoundedCall, callWithin } from "../workflow/calls/bounded-call.ts";
+import { type BoundedCall, type BoundedCalls, callWithin } from "../workflow/calls/bounded-call.ts";
+import { LATE_MS, type Slots } from "./slots.ts";
 
 export interface SenderOptions {
   /** Base URLs, each ending with a slash. */
@@ -78,8 +79,6 @@ interface Attempt {
 const ATTEMPT_MS_MAX = 15_000;
 const PAUSE_MS_MIN = 20;
 const PAUSE_MS_MAX = 1000;
-/** A timer that fires later than this shows that this process was frozen, in ms. */
-const LATE_MS = 1000;
 const OLDER = "older version";
 const TIMEOUT = new Error("timed out");
 const TIMED_OUT: Attempt = { reply: null, failure: "timed out", isLost: true };
@@ -87,6 +86,7 @@ const TIMED_OUT: Attempt = { reply: null, failure: "timed out", isLost: true };
 /** Errors of a connection attempt. */
 const UNSENT: ReadonlyMap<string, string> = new Map([
   ["ECONNREFUSED", "connection refused"],
+  ["EMFILE", "too many open files in this process"],
   ["ENOTFOUND", "no such host"],
   ["EAI_AGAIN", "temporary DNS failure"],
   ["EHOSTUNREACH", "host unreachable"],
@@ -106,10 +106,34 @@ export class Sender {
   readonly #calls = new ChurnSet<BoundedCall<never>>();
   /** Index of the address that is tried first. */
   #current = 0;
+  /** The latest failure of any request, for the errors of those that are never sent. */
+  #lastFailure = "timed out";
   #isClosed = false;
 
   constructor(options: SenderOptions) {
     this.#options = options;
+  }
+
+  /** For waits that `close` must reject too. */
+  get bounded(): BoundedCalls {
+    return { scheduler: this.#options.scheduler, calls: this.#calls };
+  }
+
+  /** Like `send`, but waits for a slot first. The time of the request starts then. */
+  async sendIn(slots: Slots, request: Outgoing): Promise<Sent> {
+    const { timeoutMs, abortSignal } = request;
+    const release = await slots.take({ timeoutMs, abortSignal });
+    if (release === null) {
+      const failure = `not sent, behind calls that failed: ${this.#lastFailure}`;
+      return failed("unreached", new Map([[this.#options.urls.join(" or "), failure]]));
+    }
+    let sent: Sent | undefined;
+    try {
+      sent = await this.send(request);
+      return sent;
+    } finally {
+      release(sent?.type === "reply" && attemptOf(sent.reply).failure === null);
+    }
   }
 
   /** Sends a request until a response is final or the time is over. @throws the reason of `abortSignal`, or {RuntimeClosedError}. */
@@ -136,7 +160,8 @@ export class Sender {
         if (reply !== null && (isFinal || !isRepeatable)) {
           return { type: "reply", reply: isUnknown ? { ...reply, followsLoss: true } : reply };
         }
-        failures.set(url.href.replace(/\/$/, ""), failure ?? `status ${reply?.response.status}`);
+        this.#lastFailure = failure ?? `status ${reply?.response.status}`;
+        failures.set(url.href.replace(/\/$/, ""), this.#lastFailure);
         this.#current = (urls.indexOf(url) + 1) % urls.length;
         deadline.shorten();
         if (reply !== null && (last === null || failure !== OLDER)) last = reply;

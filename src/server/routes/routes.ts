@@ -1,4 +1,5 @@
 /** The table of all routes under `/api/v1`. */
+
 import * as v from "valibot";
 import { apiDocument } from "./api-document.ts";
 import { approvalRoutes } from "./approvals.ts";
@@ -7,6 +8,7 @@ import { causeRoutes } from "./causes.ts";
 import { clusterCalls, clusterReads } from "./cluster.ts";
 import { forkPreviewRoutes } from "./fork-preview.ts";
 import { inboxRoutes } from "./inbox.ts";
+import { pendingRoute } from "./pending.ts";
 import { promiseRoutes } from "./promises.ts";
 import { queueCalls } from "./queues.ts";
 import { type Route, route } from "./route.ts";
@@ -22,6 +24,7 @@ let cachedDocument: ReturnType<typeof apiDocument> | null = null;
 /** All API routes. */
 export const ROUTES: readonly Route[] = [
   ...runReads,
+  pendingRoute,
   ...streamReads,
   ...runCalls,
   startsRoute,
