@@ -45,6 +45,7 @@ import type {
   RunTarget,
   StartedUpdate,
   StepRequest,
+  UpdateRequest,
   WorkflowService,
 } from "./service.ts";
 import { callBounds, checkedSignal, readBounds } from "./start-request.ts";
@@ -175,7 +176,10 @@ export class RunHandle {
   }
 
   async update(name: string, ...args: readonly unknown[]): Promise<unknown> {
-    return (await this.#startUpdate(name, { args })).result();
+    const answer = await this.#startUpdate(name, args, { updateId: null, wantsOutcome: true });
+    if ("updateId" in answer)
+      return new UpdateHandle(this.#dependencies, this.workflowId, answer).result();
+    return unwrapUpdateResult(this.workflowId, name, answer, this.#dependencies.decode);
   }
 
   async startUpdate(name: string, options?: StartUpdateOptions): Promise<UpdateHandle> {
@@ -183,7 +187,9 @@ export class RunHandle {
       known: ["input", "updateId", "callTimeout", "abortSignal"],
     });
     if (updateId !== undefined) assertWellFormed(updateId, "startUpdate.updateId");
-    return this.#startUpdate(name, { args: [input], updateId, bounds });
+    const started = await this.#startUpdate(name, [input], { updateId: updateId ?? null }, bounds);
+    invariant("updateId" in started, "an outcome was not requested");
+    return new UpdateHandle(this.#dependencies, this.workflowId, started);
   }
 
   getUpdate(name: string, updateId: string): UpdateHandle {
@@ -365,23 +371,16 @@ export class RunHandle {
     return readStream<T>(name, options, { service, callTimeoutMs, decode, target: this.#target });
   }
 
-  async #startUpdate(
+  #startUpdate(
     name: string,
-    {
-      args,
-      updateId = null,
-      bounds = {},
-    }: { args: readonly unknown[]; updateId?: string | null | undefined; bounds?: CallOptions },
-  ): Promise<UpdateHandle> {
+    args: readonly unknown[],
+    choices: Omit<UpdateRequest, "name" | "input">,
+    bounds: CallOptions = {},
+  ): Promise<StartedUpdate | Outcome> {
     const { service, payloadBytesMax } = this.#dependencies;
     const input = messageInput("update", name, { args, limitBytes: payloadBytesMax });
-    const request = { name, input, updateId };
-    const started = await service.startUpdate(
-      this.#target,
-      request,
-      this.#bounds("update", bounds),
-    );
-    return new UpdateHandle(this.#dependencies, this.workflowId, started);
+    const request = { name, input, ...choices };
+    return service.startUpdate(this.#target, request, this.#bounds("update", bounds));
   }
 
   /** Reads the run's workflow name and version from the cluster, for a run that this node does not know yet. */

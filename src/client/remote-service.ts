@@ -68,6 +68,8 @@ interface ApiCall
 /** A cluster has one group. */
 const GROUP = 1;
 const LONG_POLLS_PER_SLOT = 4;
+/** Longest time for which the request of an update waits for the result too. It is short, because the request has a slot. */
+const UPDATE_WAIT_MS = 100;
 const RECORDING = "text/x-raftwork-history";
 /** Classes that `errorOf` does not restore. */
 const NOT_REVIVED = [ValidationError, ...Object.values(serverErrors)];
@@ -270,12 +272,16 @@ export class RemoteService implements api.WorkflowService {
 
   async startUpdate(
     target: api.RunTarget,
-    { name, input, updateId }: api.UpdateRequest,
+    { name, input, updateId, wantsOutcome }: api.UpdateRequest,
     bounds: api.CallBounds,
-  ): Promise<api.StartedUpdate> {
+  ): Promise<api.StartedUpdate | Outcome> {
     const body = { input: exactOf(input), updateId: updateId ?? undefined };
-    const call = { ...runCall(target, "updates", name), body, pollMs: 0 };
-    return { name, ...(await this.#change<{ updateId: string }>(call, bounds)) };
+    // The wait comes on top of the call's timeout, so that a late acceptance is still reported.
+    const pollMs = wantsOutcome ? Math.min(UPDATE_WAIT_MS, bounds.timeoutMs / 100) : 0;
+    const call = { ...runCall(target, "updates", name), body, pollMs };
+    const answer = await this.#change<http.MessageAnswer>(call, bounds);
+    if (answer.updateId !== undefined) return { name, updateId: answer.updateId };
+    return { type: "value", payload: visiblePayload(answer, answer.isHidden) };
   }
 
   /** The node reports a failed handler as UpdateFailedError, so the outcome is always a value. */

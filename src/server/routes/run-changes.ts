@@ -7,6 +7,7 @@ import type { RunHandle, UpdateHandle } from "../../api/run-handle.ts";
 import { UPDATE_IN_BODY } from "../../api/start-request.ts";
 import {
   InvalidArgumentError,
+  RuntimeClosedError,
   UpgradeInProgressError,
   WaitTimeoutError,
   WorkflowNotFoundError,
@@ -124,8 +125,13 @@ export const runCalls: readonly Route[] = [
       const updateId = body.updateId ?? request.headers.get("idempotency-key") ?? undefined;
       const input = decodeInput(body.input, "input", view.isExact);
       const update = await runOf(call).startUpdate(path["name"] ?? "", { input, updateId });
-      if (call.query.wait === 0) return { status: 202, body: { updateId: update.updateId } };
-      return updateResult(update, call.query.wait, call);
+      const accepted = { status: 202, body: { updateId: update.updateId } };
+      if (call.query.wait === 0) return accepted;
+      return updateResult(update, call.query.wait, call).catch((error: unknown) => {
+        // After a 503, the caller would not know that the update was accepted.
+        if (error instanceof RuntimeClosedError && call.query.wait !== undefined) return accepted;
+        throw error;
+      });
     },
   }),
   route({
