@@ -4,6 +4,7 @@
  */
 
 import { randomUUID } from "node:crypto";
+import type { ServerResponse } from "node:http";
 import { Hono } from "hono";
 import * as v from "valibot";
 import { textOf as causeText } from "../errors/base.ts";
@@ -75,6 +76,9 @@ const HEADERS: Readonly<Record<string, string>> = {
   "referrer-policy": "no-referrer",
 };
 
+/** Tells Hono's adapter that the response is written. Its own constant fails if an application has let it replace the global Response. */
+const SENT = { headers: new Headers({ "x-hono-already-sent": "true" }), body: null } as Response;
+
 /** Paths that are not in the route table. */
 const PROBES: ReadonlySet<string> = new Set(["/live", "/ready", "/health", "/metrics"]);
 
@@ -91,6 +95,8 @@ export class ServerApp {
   readonly #routes = new WeakMap<Request, string>();
   /** Requests whose callers may see values. */
   readonly #seesValues = new WeakSet<Request>();
+  /** JSON bodies of successful responses. In a Response, each would cost a web stream. */
+  readonly #bodies = new WeakMap<Request, string>();
 
   constructor(options: ServerAppOptions) {
     this.#options = options;
@@ -147,8 +153,12 @@ export class ServerApp {
     });
   }
 
-  /** Handles one request. `env` has its socket, if there is one. */
-  async fetch(request: Request, env: RequestBindings = {}): Promise<Response> {
+  /** Handles one request. `env` has its socket, if there is one. With `outgoing`, the result must go straight to Hono's adapter. */
+  async fetch(
+    request: Request,
+    env: RequestBindings = {},
+    outgoing?: ServerResponse,
+  ): Promise<Response> {
     const { access, basePath, metrics, open } = this.#options;
     const startedAt = performance.now();
     const path = pathBelow(basePath, request.url);
@@ -165,13 +175,24 @@ export class ServerApp {
     }
     const route = this.#routes.get(request) ?? fallbackRoute(path);
     metrics.answered({ route, code: response.status }, performance.now() - startedAt);
-    for (const [name, value] of Object.entries(HEADERS)) response.headers.set(name, value);
-    if (!response.headers.has("cache-control")) response.headers.set("cache-control", "no-store");
     // The rest of a large body is unread, and an idle connection would delay the close of an HTTP server. HTTP/2 has no such header.
     const isLast = open.isClosing(env.incoming?.socket) || response.status === 413;
     // With the header, Node's fetch takes a stream that breaks off for complete.
     if (isLast && !isStreamed(response) && env.incoming?.httpVersionMajor === 1)
       response.headers.set("connection", "close");
+    const { ok, status } = response;
+    const body = ok && request.method !== "HEAD" ? this.#bodies.get(request) : undefined;
+    if (body !== undefined) {
+      const headers: Record<string, string> = { "cache-control": "no-store", ...HEADERS };
+      for (const [name, value] of response.headers) headers[name] = value;
+      if (outgoing === undefined) return new Response(body, { status, headers });
+      headers["content-length"] = `${Buffer.byteLength(body)}`;
+      outgoing.writeHead(status, headers);
+      outgoing.end(body);
+      return SENT;
+    }
+    for (const [name, value] of Object.entries(HEADERS)) response.headers.set(name, value);
+    if (!response.headers.has("cache-control")) response.headers.set("cache-control", "no-store");
     return response;
   }
 
@@ -187,7 +208,7 @@ export class ServerApp {
     const requestId = request.headers.get("x-request-id") ?? "";
     const id = REQUEST_ID.test(requestId) ? requestId : randomUUID();
     const answer = (): Promise<Response> =>
-      this.#options.open.watch(context, (signal) => this.#answer(route, context, id, signal));
+      this.#options.open.watch(context, (signalOf) => this.#answer(route, context, id, signalOf));
     if (!isAudited) return answer();
     try {
       const response = await answer();
@@ -204,7 +225,7 @@ export class ServerApp {
     route: Route,
     context: RequestContext,
     auditId: string,
-    abortSignal: AbortSignal,
+    signalOf: () => AbortSignal,
   ): Promise<Response> {
     const { request, env, caller, about } = context;
     const { access, basePath, node } = this.#options;
@@ -224,21 +245,24 @@ export class ServerApp {
       checked(requestIdSchema, requestId, "requestId") ?? request.headers.get("idempotency-key");
     const exact = checked(v.optional(v.picklist(["plain", "exact"])), values, "values");
     const limitBytes = bodyBytesMax(node.core.payloadBytesMax);
-    const body = route.body === undefined ? {} : await readBody(request, route.body, limitBytes);
+    const body = route.body === undefined ? {} : await readBody(context, route.body, limitBytes);
     const { afterFailure } = body as Pick<ForkRunRequest, "afterFailure">;
     if (afterFailure !== undefined) about.afterFailure = afterFailure;
     const view = { isExact: exact === "exact", areHidden: access.areValuesHidden(caller) };
     const callId = key && route.idempotencyKey !== undefined ? requestIdOf(route, path, key) : null;
     const client = key && callId ? node.runtime.forRequest(callId, key) : node.runtime;
     const call = {
-      ...this.#options,
+      // V8 is slow to add properties to an object that starts with a spread.
       caller,
+      ...this.#options,
       client,
       path,
       query,
       body: body as never,
       request,
-      abortSignal,
+      get abortSignal() {
+        return signalOf();
+      },
       env,
       view,
       idempotencyKey: key || null,
@@ -265,7 +289,8 @@ export class ServerApp {
     if (answer.body === undefined) return new Response(null, { status });
     const headers = { "content-type": "application/json" };
     const text = JSON.stringify(answer.body, view.areHidden ? withoutMessages : undefined);
-    return new Response(text, { status, headers });
+    this.#bodies.set(request, text);
+    return new Response(null, { status, headers });
   }
 
   /** Logs one line for a mutating call, without any values. audit-chain.ts lists the fields that its hash covers. */
@@ -496,21 +521,25 @@ function problem(fields: Omit<ProblemAnswer, "type">): ProblemAnswer {
  * @throws {PayloadTooLargeError} if it exceeds `limitBytes`; the rest is not read.
  */
 async function readBody<T>(
-  request: Request,
+  context: RequestContext,
   schema: v.GenericSchema<unknown, T>,
   limitBytes: number,
 ): Promise<T> {
-  const text = await textOf(request, limitBytes);
+  const text = await textOf(context, limitBytes);
   const parsed = parseJson(text === "" ? "{}" : text);
   if (parsed.type !== "value") throw new InvalidArgumentError({ field: "the body", ...parsed });
   return checked(schema, parsed.value, "the body");
 }
 
-async function textOf(request: Request, limitBytes: number): Promise<string> {
-  if (request.body === null) return "";
+async function textOf({ request, env }: RequestContext, limitBytes: number): Promise<string> {
+  // For `body`, Hono's adapter builds a native request and two web streams. Node enforces the declared length of an untouched request.
+  const declaredBytes = Number(request.headers.get("content-length") ?? Infinity);
+  const isBounded = env.incoming?.readableFlowing === null && declaredBytes <= limitBytes;
+  const body = isBounded ? [new Uint8Array(await request.arrayBuffer())] : request.body;
+  if (body === null) return "";
   const chunks: Uint8Array[] = [];
   let actualBytes = 0;
-  for await (const chunk of request.body as ReadableStream<Uint8Array>) {
+  for await (const chunk of body as AsyncIterable<Uint8Array>) {
     actualBytes += chunk.length;
     if (actualBytes > limitBytes) {
       throw new PayloadTooLargeError({ field: "the body", limitBytes, actualBytes });

@@ -37,14 +37,14 @@ export class OpenRequests {
     return this.#isClosed || (!!server && !server.listening && this.#listened.has(server));
   }
 
-  /** Calls `answer` with a signal that is aborted when the request must end, or its caller disconnects. */
+  /** Calls `answer` with a signal that is aborted when the request must end, or its caller disconnects. It is costly, so it is made on demand. */
   async watch(
     { request, env, caller }: RequestContext,
-    answer: (signal: AbortSignal) => Promise<Response>,
+    answer: (signalOf: () => AbortSignal) => Promise<Response>,
   ): Promise<Response> {
     if (this.#isClosed) throw new RuntimeClosedError();
-    request.signal.throwIfAborted();
     const socket = env.incoming?.socket;
+    if (socket?.destroyed !== false) request.signal.throwIfAborted();
     const over = new AbortController();
     const check = async (): Promise<void> => {
       if (this.isClosing(socket)) throw new RuntimeClosedError();
@@ -52,9 +52,15 @@ export class OpenRequests {
     };
     const end = (reason?: unknown): void => over.abort(reason);
     const timer = setInterval(() => void check().catch(end), CHECK_INTERVAL_MS).unref();
-    request.signal.addEventListener("abort", () => end(request.signal.reason));
-    over.signal.addEventListener("abort", () => clearInterval(timer));
-    const response = await answer(over.signal).catch((error: unknown) => {
+    const follow = (): AbortSignal => {
+      request.signal.addEventListener("abort", () => end(request.signal.reason));
+      over.signal.addEventListener("abort", () => clearInterval(timer));
+      if (request.signal.aborted) end(request.signal.reason);
+      if (over.signal.aborted) clearInterval(timer);
+      return over.signal;
+    };
+    let signal: AbortSignal | undefined;
+    const response = await answer(() => (signal ??= follow())).catch((error: unknown) => {
       clearInterval(timer);
       throw error;
     });
@@ -62,6 +68,7 @@ export class OpenRequests {
       clearInterval(timer);
       return response;
     }
+    signal ??= follow();
     if (this.#streams >= STREAMS_MAX) {
       const expected = `at most ${STREAMS_MAX} open streams on this server`;
       end(new RequestRefusedError({ status: 429, expected, found: "more", retryAfterS: 1 }));

@@ -11,7 +11,7 @@ import { InvalidArgumentError, ListenFailedError } from "../errors/index.ts";
 import { insideOf, type WorkflowRuntime } from "../runtime/workflow-runtime.ts";
 import { ExpiryWatch } from "../transport/certificate-expiry.ts";
 import { detached } from "../util/async-context.ts";
-import { Access, type RequestBindings } from "./access/access.ts";
+import { Access } from "./access/access.ts";
 import {
   asPem,
   type CheckedOptions,
@@ -103,7 +103,7 @@ export async function serve(
     editor: checked.editor,
     basePath,
   });
-  const fetch = (request: Request, env?: object): Promise<Response> => app.fetch(request, env);
+  const fetch: RequestHandler = (request, env, outgoing) => app.fetch(request, env, outgoing);
   const listening = checked.listen
     ? await detached(() => Listening.open(checked, fetch)).catch((error: unknown) => {
         watchers.close();
@@ -127,26 +127,33 @@ export async function serve(
   const url = publicUrl?.href ?? listening?.url ?? basePath;
   core.logger.info({ url }, "the node is served");
   const mounted = warnWithoutAuth(fetch, checked, () => core.logger.warn({ url }, NO_AUTH));
-  const listener = getRequestListener(mounted, { overrideGlobalObjects: false });
+  const listener = getRequestListener(forAdapter(mounted), { overrideGlobalObjects: false });
   const handler: RaftworkServer["handler"] = (incoming, outgoing) =>
     listener(withBody(incoming), outgoing);
-  return { url, fetch: mounted, handler, close, [Symbol.asyncDispose]: close };
+  // Some hosts pass a third argument.
+  const hosted: RaftworkServer["fetch"] = (request, env) => mounted(request, env);
+  return { url, fetch: hosted, handler, close, [Symbol.asyncDispose]: close };
+}
+
+/** Lets a handler write to Node's response. Only for this file's adapters: an application's middleware may read or replace a Response. */
+function forAdapter(fetch: RequestHandler): Parameters<typeof getRequestListener>[0] {
+  return (request, env) => fetch(request, env, env.outgoing as ServerResponse);
 }
 
 /** Warns once if there is no `auth`: now if the options show a proxy or a mount, otherwise when the returned handler is first called. */
 function warnWithoutAuth(
-  fetch: RaftworkServer["fetch"],
+  fetch: RequestHandler,
   options: CheckedOptions,
   warn: () => void,
-): RaftworkServer["fetch"] {
+): RequestHandler {
   if (options.auth !== null) return fetch;
   const { publicUrl, tls } = options;
   let hasWarned = !options.listen || publicUrl !== null || tls === "terminatedElsewhere";
   if (hasWarned) warn();
-  return (request, env) => {
+  return (...call) => {
     if (!hasWarned) warn();
     hasWarned = true;
-    return fetch(request, env);
+    return fetch(...call);
   };
 }
 
@@ -198,7 +205,7 @@ function watchersOf(node: ServedNode, checked: CheckedOptions): Watchers {
 
 // The listening port: plain HTTP or TLS, with a graceful close.
 
-type RequestHandler = (request: Request, env: RequestBindings) => Promise<Response>;
+type RequestHandler = ServerApp["fetch"];
 
 /** Number of consecutive ports to try if no port is configured. */
 const PORTS_TRIED = 10;
@@ -224,8 +231,7 @@ class Listening {
   /** @throws {ListenFailedError} if the port is in use, or the address does not belong to this machine. */
   static async open(options: CheckedOptions, answer: RequestHandler): Promise<Listening> {
     const { tls, basePath } = options;
-    const fetch = (request: Request, env: RequestBindings): Promise<Response> =>
-      answer(request, env);
+    const fetch = forAdapter(answer);
     const isSecure = tls !== null && tls !== "terminatedElsewhere";
     const server = isSecure
       ? createAdaptorServer({

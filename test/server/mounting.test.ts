@@ -7,7 +7,7 @@ import fastify from "fastify";
 import { Hono } from "hono";
 import { defineWorkflow } from "raftwork";
 import type { RaftworkServer } from "raftwork/server";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { got, openServed, type Served } from "./support/served.ts";
 
 const echo = defineWorkflow({ name: "echo", version: 1 }, async (_ctx, input: unknown) => input);
@@ -57,6 +57,8 @@ const frameworks: Record<string, (server: RaftworkServer) => Promise<Application
     app.use("/raftwork", server.handler);
     return opened(createServer(app as RequestListener));
   },
+  "node:http that has paused the request": (server) =>
+    opened(createServer((request, response) => void server.handler(request.pause(), response))),
   Fastify: async (server) => {
     const app = fastify();
     await app.register(async (scope) => {
@@ -72,6 +74,11 @@ const frameworks: Record<string, (server: RaftworkServer) => Promise<Application
   },
   Hono: async (server) => {
     const app = new Hono();
+    // Middleware may read and replace a response.
+    app.use("/raftwork/api/v1/runs", async (context, next) => {
+      await next();
+      context.res = new Response(await context.res.text(), context.res);
+    });
     app.all("/raftwork/*", ({ req, env }) => server.fetch(req.raw, env as object));
     return new Promise((resolve) => {
       const options = { fetch: app.fetch, port: 0, hostname: "127.0.0.1" };
@@ -112,6 +119,19 @@ describe.each(Object.keys(frameworks))("in %s", (name) => {
     ]);
     const path = `/api/v1/runs/${encodeURIComponent(workflowId)}/result?wait=50s`;
     expect((await got(url(path))).body["value"]).toEqual({ of: name });
+  });
+
+  test("JSON has all headers, and needs a web stream only where the application gets the Response", async () => {
+    using bodies = vi.spyOn(Response.prototype, "body", "get");
+    const body = JSON.stringify({ workflow: "echo", workflowId: `${name} ü` });
+    const headers = { "content-type": "application/json", "x-request-id": "mine" };
+    const started = await got(url("/api/v1/runs"), { method: "POST", headers, body });
+    expect(started.body).toMatchObject({ workflowId: `${name} ü` });
+    const security = { "cache-control": "no-store", "x-content-type-options": "nosniff" };
+    expect(Object.fromEntries(started.headers)).toMatchObject({ ...headers, ...security });
+    expect(bodies.mock.results.some(({ value }) => value !== null)).toBe(name === "Hono");
+    const head = await fetch(url("/api/v1/runs"), { method: "HEAD" });
+    expect([head.status, await head.text()]).toEqual([200, ""]);
   });
 
   test("the OpenAPI document leads tools to the API", async () => {

@@ -21,7 +21,9 @@ import { mayDo } from "./tokens.ts";
 /** Context of a request, besides the request itself. */
 export interface RequestBindings {
   /** The node:http request. */
-  readonly incoming?: Pick<IncomingMessage, "socket" | "httpVersionMajor"> | undefined;
+  readonly incoming?:
+    | Pick<IncomingMessage, "socket" | "httpVersionMajor" | "readableFlowing">
+    | undefined;
 }
 
 /** Name of the session cookie that a token is exchanged for. */
