@@ -68,8 +68,8 @@ interface ApiCall
 /** A cluster has one group. */
 const GROUP = 1;
 const LONG_POLLS_PER_SLOT = 4;
-/** Longest time for which the request of an update waits for the result too. It is short, because the request has a slot. */
-const UPDATE_WAIT_MS = 100;
+/** Longest time for which a request that has a slot waits for a result. */
+const SLOT_WAIT_MS = 100;
 const RECORDING = "text/x-raftwork-history";
 /** Classes that `errorOf` does not restore. */
 const NOT_REVIVED = [ValidationError, ...Object.values(serverErrors)];
@@ -277,7 +277,7 @@ export class RemoteService implements api.WorkflowService {
   ): Promise<api.StartedUpdate | Outcome> {
     const body = { input: exactOf(input), updateId: updateId ?? undefined };
     // The wait comes on top of the call's timeout, so that a late acceptance is still reported.
-    const pollMs = wantsOutcome ? Math.min(UPDATE_WAIT_MS, bounds.timeoutMs / 100) : 0;
+    const pollMs = wantsOutcome ? Math.min(SLOT_WAIT_MS, bounds.timeoutMs / 100) : 0;
     const call = { ...runCall(target, "updates", name), body, pollMs };
     const answer = await this.#change<http.MessageAnswer>(call, bounds);
     if (answer.updateId !== undefined) return { name, updateId: answer.updateId };
@@ -492,11 +492,10 @@ export class RemoteService implements api.WorkflowService {
     const leftMs = (): number => Math.max(0, until - scheduler.now());
     for (let answer: T | undefined; ; ) {
       const isLong = this.#longPolls < concurrency * LONG_POLLS_PER_SLOT;
-      const call = {
-        ...callAfter(answer),
-        isLong,
-        pollMs: isLong ? Math.min(pollMs, leftMs()) : 0,
-      };
+      // With no time at all, a busy older node reports a finished update as pending.
+      const shortMs = answer === undefined ? 0 : SLOT_WAIT_MS;
+      const waitMs = Math.min(isLong ? pollMs : shortMs, leftMs());
+      const call = { ...callAfter(answer), isLong, pollMs: waitMs };
       if (isLong) this.#longPolls += 1;
       try {
         answer = await this.#read<T>(call, this.#pollBounds(bounds));

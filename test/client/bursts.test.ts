@@ -160,7 +160,7 @@ test("waits take turns on a node that cannot check them together", async () => {
   seen.isOlder = true;
   const slow = times(100, () => errorOf(run(1e9).waitForCompletion()));
   await settled(run(500).waitForCompletion());
-  expect(scheduler.now()).toBeLessThan(1500);
+  expect(scheduler.now()).toBeLessThan(3000);
   await Promise.all([client.close(), slow]);
 });
 
