@@ -62,3 +62,12 @@ test("a server that closes during the wait reports that the update was accepted"
   await served.runtime.close();
   expect(await answer).toMatchObject({ status: 202, body: { updateId: "u" } });
 });
+
+test("a finished update has its result without any wait, also on a busy node", async () => {
+  await using served = await openServed([open]);
+  const run = await served.runtime.startWorkflow(open, undefined);
+  const update = await run.startUpdate("nothing");
+  await update.result();
+  const results = Array.from({ length: 500 }, () => update.result({ timeout: 0 }));
+  expect(await Promise.all(results)).toHaveLength(500);
+});
