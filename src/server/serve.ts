@@ -22,6 +22,7 @@ import {
 import { Tokens } from "./access/tokens.ts";
 import { ServerApp, type ServerAppOptions } from "./app.ts";
 import { ServedNode } from "./base/served-node.ts";
+import { NewConnections } from "./new-connections.ts";
 import { OpenRequests } from "./open-requests.ts";
 import { PageFiles } from "./page-files.ts";
 import { ChangeFeed } from "./reads/changes.ts";
@@ -127,17 +128,26 @@ export async function serve(
   const url = publicUrl?.href ?? listening?.url ?? basePath;
   core.logger.info({ url }, "the node is served");
   const mounted = warnWithoutAuth(fetch, checked, () => core.logger.warn({ url }, NO_AUTH));
-  const listener = getRequestListener(forAdapter(mounted), { overrideGlobalObjects: false });
-  const handler: RaftworkServer["handler"] = (incoming, outgoing) =>
-    listener(withBody(incoming), outgoing);
-  // Some hosts pass a third argument.
-  const hosted: RaftworkServer["fetch"] = (request, env) => mounted(request, env);
-  return { url, fetch: hosted, handler, close, [Symbol.asyncDispose]: close };
+  return { url, ...mountsOf(mounted), close, [Symbol.asyncDispose]: close };
+}
+
+function mountsOf(fetch: RequestHandler): Pick<RaftworkServer, "fetch" | "handler"> {
+  const listener = getRequestListener(forAdapter(fetch), { overrideGlobalObjects: false });
+  return {
+    // Some hosts pass a third argument.
+    fetch: (request, env) => fetch(request, env),
+    handler: (incoming, outgoing) => listener(withBody(incoming), outgoing),
+  };
 }
 
 /** Lets a handler write to Node's response. Only for this file's adapters: an application's middleware may read or replace a Response. */
 function forAdapter(fetch: RequestHandler): Parameters<typeof getRequestListener>[0] {
-  return (request, env) => fetch(request, env, env.outgoing as ServerResponse);
+  const connections = new NewConnections();
+  return (request, env) => {
+    const answer = (): Promise<Response> => fetch(request, env, env.outgoing as ServerResponse);
+    // The adapters of cloud functions may pass a request without a socket.
+    return connections.hold(env.incoming.socket ?? env)?.then(answer) ?? answer();
+  };
 }
 
 /** Warns once if there is no `auth`: now if the options show a proxy or a mount, otherwise when the returned handler is first called. */

@@ -30,11 +30,16 @@ async function startNode(cwd: string): Promise<{ node: Child; url: string }> {
 }
 
 /** Runs a program in which `all` makes `count` calls at once, and `check` also expects each to return its index. */
-async function runClient(cwd: string, url: string, count: number, program: string): Promise<void> {
+async function runClient(
+  cwd: string,
+  options: object,
+  count: number,
+  program: string,
+): Promise<void> {
   const source = `
     import assert from "node:assert/strict";
     import { connect } from "raftwork/client";
-    const client = connect({ urls: "${url}" });
+    const client = connect(${JSON.stringify(options)});
     const all = (call) => Promise.all(Array.from({ length: ${count} }, (_, i) => call(i)));
     const check = (call) => all(async (i) => assert.equal(await call(i), i));
     const start = (i, until) => client.startWorkflow("job", { i, until });
@@ -64,7 +69,7 @@ test.each([
 ])(
   "3,000 runs that $what",
   async ({ program }) => {
-    await runClient(root, (await startNode(root)).url, 3000, program);
+    await runClient(root, { urls: (await startNode(root)).url }, 3000, program);
   },
   300_000,
 );
@@ -79,12 +84,18 @@ test.each(["SIGKILL", "SIGSTOP"] as const)(
     const unknown = errors.filter(({ code }) => code === "ERR_OUTCOME_UNKNOWN").length;
     assert.equal(errors.filter(({ maybeDelivered }) => maybeDelivered === false).length, 3000 - unknown);
     assert(unknown <= 600, unknown + " unknown outcomes");`;
-    await runClient(root, url, 3000, program);
+    await runClient(root, { urls: url }, 3000, program);
   },
 );
 
 test("a burst on a node of 8cdeda75, and calls from its client", async () => {
   const release = await buildRelease("8cdeda75");
-  await runClient(root, (await startNode(release)).url, 1200, MESSAGES);
-  await runClient(release, (await startNode(root)).url, 50, MESSAGES);
+  // On a busy machine, that node is slow to accept connections.
+  await runClient(
+    root,
+    { urls: (await startNode(release)).url, callTimeout: "1m" },
+    1200,
+    MESSAGES,
+  );
+  await runClient(release, { urls: (await startNode(root)).url }, 50, MESSAGES);
 }, 300_000);
