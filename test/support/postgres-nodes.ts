@@ -9,7 +9,7 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { Duplex } from "node:stream";
 import { createBrotliCompress, createBrotliDecompress } from "node:zlib";
-import { Client } from "pg";
+import { Client, types } from "pg";
 import { RuntimeClosedError } from "../../src/errors/index.ts";
 import type { Database } from "../../src/postgres/database.ts";
 import { databaseError } from "../../src/postgres/errors.ts";
@@ -45,9 +45,12 @@ export async function stopServer(): Promise<void> {
   await (await started)?.[Symbol.asyncDispose]();
 }
 
-async function connect(): Promise<Client> {
+/** Opens a connection to the server that all clusters share. */
+export async function connect(): Promise<Client> {
   server ??= PostgresServer.start({ fsync: "off", autovacuum: "off", jit: "off" });
   const client = new Client((await server).url()).setMaxListeners(0);
+  // A node's connections do not parse JSON either.
+  client.setTypeParser(types.builtins.JSON, String);
   await client.connect();
   return client;
 }
@@ -68,7 +71,18 @@ interface PostgresNodesOptions extends MemoryNodesOptions {
   readonly hasDefaults?: boolean;
 }
 
+/** A node's statement that has arrived at the database. */
+export interface Statement {
+  readonly nodeId: string;
+  readonly text: string;
+  readonly values: readonly unknown[];
+  /** Executes it, also after the node's death. */
+  readonly execute: () => Promise<unknown[]>;
+}
+
 export class PostgresNodes extends MemoryNodes {
+  /** Returns a statement's answer. A test replaces it to hold, lose, repeat or fail statements and answers. */
+  intercept = (statement: Statement): Promise<unknown[]> => statement.execute();
   readonly #schema = `scenario_${randomUUID().replaceAll("-", "")}`;
   readonly #client = connect();
   readonly #scheduler: Scheduler;
@@ -76,6 +90,7 @@ export class PostgresNodes extends MemoryNodes {
   readonly #hasDefaults: boolean;
   /** The database's clock, and the virtual time at which it was set. */
   #clock = { ms: 0, setAt: -Infinity };
+  #last: Promise<unknown> = Promise.resolve();
 
   constructor(options: PostgresNodesOptions, pump: TestPump) {
     super(options);
@@ -88,6 +103,25 @@ export class PostgresNodes extends MemoryNodes {
   override kill(nodeId: string): void {
     super.kill(nodeId);
     this.hosts.delete(nodeId);
+  }
+
+  /** Stops a process as SIGSTOP does, and returns the function that resumes it. */
+  freeze(nodeId: string): () => void {
+    const { scheduler, housekeeping } = this.host(nodeId);
+    scheduler.stop();
+    housekeeping.stop();
+    return () => {
+      housekeeping.resume();
+      scheduler.resume();
+    };
+  }
+
+  /** Executes a statement in no virtual time. `raftwork.` stands for the schema. */
+  query(text: string, values: readonly unknown[] = []): Promise<unknown[]> {
+    const rows = this.#last.then(() => this.#execute(text, values));
+    this.#last = rows.catch(() => null);
+    this.#pump.hold(rows);
+    return rows;
   }
 
   override voters(nodeId: string): string[] {
@@ -120,7 +154,7 @@ export class PostgresNodes extends MemoryNodes {
     const { housekeeping: scheduler = options.scheduler } = options;
     const registry = new Registry();
     for (const workflow of options.workflows) registry.add(workflow);
-    const database = this.#database(scheduler);
+    const database = this.#database(options.nodeId, scheduler);
     const clusterId = await openTables(database, this.#schema);
     if (!this.#hasDefaults) await database.query(TRIM);
     const settings = this.#hasDefaults ? DEFAULT_SETTINGS : SETTINGS;
@@ -135,7 +169,7 @@ export class PostgresNodes extends MemoryNodes {
   }
 
   /** Returns the database as one process sees it. Its scheduler stops when it is killed. */
-  #database(scheduler: Scheduler): Database {
+  #database(nodeId: string, scheduler: Scheduler): Database {
     const rejects = new Set<(error: Error) => void>();
     let isClosed = false;
     const later = (action: () => void): void => {
@@ -147,14 +181,12 @@ export class PostgresNodes extends MemoryNodes {
         rejects.add(reject);
         const answer = (settle: () => void): void =>
           later(() => rejects.delete(reject) && settle());
-        later(() =>
-          this.#pump.hold(
-            this.#execute(text, values).then(
-              (rows) => answer(() => resolve(rows as Row[])),
-              (error: Error) => answer(() => reject(databaseError(error, this.#schema))),
-            ),
-          ),
-        );
+        later(() => {
+          this.intercept({ nodeId, text, values, execute: () => this.query(text, values) }).then(
+            (rows) => answer(() => resolve(rows as Row[])),
+            (error: Error) => answer(() => reject(databaseError(error, this.#schema))),
+          );
+        });
       });
     const database = {
       name: this.#schema,

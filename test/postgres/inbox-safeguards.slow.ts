@@ -1,0 +1,255 @@
+// Goal: each safeguard of the inbox's drain is needed and works. Method: one schedule of faults for each, on virtual time with a real
+// server. test/simulation/mutants/inbox.ts removes them one by one.
+import { randomUUID } from "node:crypto";
+import { afterAll, describe, expect, onTestFinished, test } from "vitest";
+import { LEVELS } from "../../src/model/base/levels.ts";
+import { INBOX_TABLE, InboxTable } from "../../src/postgres/inbox-table.ts";
+import { connect, stopServer } from "../support/postgres-nodes.ts";
+import { range } from "../support/suite.ts";
+import { BODIES, InboxWorld, late, list, strictList } from "./inbox-world.ts";
+
+const BEFORE_DELETE = { when: "before", kind: "delete" } as const;
+const NO_CODE = "a waiting ERR_WORKFLOW_NOT_REGISTERED";
+
+afterAll(stopServer);
+
+/** Opens n1, and writes rows of every kind. */
+async function withRows(options?: object): Promise<InboxWorld> {
+  const world = await InboxWorld.open(options);
+  await world.write("a", ["start", "start", "signalWithStart", "signal", "signalWithId"]);
+  await world.write("", ["start"]);
+  return world;
+}
+
+describe("a row has its effect once", () => {
+  test("if the delete hangs for longer than request ids live, and the leader dies", async () => {
+    const world = await withRows();
+    await world.holdAt(BEFORE_DELETE);
+    await world.outlastRequestIds();
+    await world.replaceLeader("n2");
+    await world.expectDelivered();
+    await world.expectRetentionToContinue();
+  });
+
+  test("if the next leader cannot read the marks, and then cannot delete", async () => {
+    const world = await withRows();
+    await world.holdAt(BEFORE_DELETE);
+    const [allowReading, allowDeleting] = [world.fail("reading the marks"), world.fail("delete")];
+    await world.replaceLeader("n2");
+    await world.outlastRequestIds();
+    allowReading();
+    await world.run(500);
+    await world.outlastRequestIds();
+    allowDeleting();
+    await world.replaceLeader("n3");
+    await world.expectDelivered();
+  });
+
+  test("if a node leads again while a statement of its earlier term hangs", async () => {
+    const world = await InboxWorld.open();
+    await world.write("a", ["start"]);
+    await world.expectDelivered();
+    await world.skip(10_000);
+    const release = await world.holdAt({ when: "after", kind: "take" });
+    const resume = world.freeze("n1");
+    await world.write("a", ["signal"]);
+    const allowDeleting = world.fail("delete");
+    await world.start("n2");
+    await world.run(300);
+    world.cluster.kill("n2");
+    resume();
+    await world.run(300);
+    await world.outlastRequestIds();
+    allowDeleting();
+    release();
+    await world.expectDelivered();
+  });
+
+  test("if a leader that has taken it is frozen for longer than request ids live", async () => {
+    const world = await withRows();
+    const release = await world.holdAt({ when: "after", kind: "reading the order" });
+    const resume = world.freeze("n1");
+    await world.start("n2");
+    await world.expectDelivered();
+    await world.outlastRequestIds();
+    release();
+    resume();
+    await world.run(1000);
+    await world.expectDelivered();
+  });
+
+  test("if its commit takes minutes", async () => {
+    const world = await withRows();
+    const release = await world.holdAt({ when: "before", kind: "commit" });
+    await world.skip(120_000);
+    await world.run(300);
+    release();
+    await world.expectDelivered();
+  });
+
+  test("if the leader closes without knowing that its call has committed", async () => {
+    const world = await withRows();
+    const release = await world.holdAt({ when: "after", kind: "commit" });
+    const closed = world.nodes.node("n1").close({ drain: 0 });
+    await world.run(3000);
+    release();
+    await world.cluster.during(closed);
+    world.cluster.kill("n1");
+    await world.start("n2");
+    await world.expectDelivered();
+  });
+
+  test("if each statement is executed twice", async () => {
+    const world = await withRows({ workflows: [] });
+    world.addRule(({ text, execute }) =>
+      text.includes(".inbox") ? execute().then(execute) : undefined,
+    );
+    await world.run(500);
+    world.nodes.node("n1").registerWorkflow(list);
+    await world.expectDelivered();
+  });
+
+  test("if another row has the same signalId", async () => {
+    const world = await InboxWorld.open();
+    await world.write("a", ["start", "signalWithId"]);
+    await world.insert("a", BODIES.signalWithId("row-0002"));
+    await world.expectDelivered();
+  });
+});
+
+describe("a delivered row is neither refused nor kept", () => {
+  test.each([
+    { code: "a stricter schema", workflows: [strictList] },
+    { code: "no such workflow", workflows: [] },
+  ])("by a next leader with $code", async ({ workflows }) => {
+    const world = await withRows();
+    await world.holdAt(BEFORE_DELETE);
+    await world.replaceLeader("n2", workflows);
+    await world.expectDelivered();
+  });
+
+  test.each(["take"])(
+    "by the late %s of a former leader with a stricter schema",
+    async (kind) => {
+      const world = await withRows({ workflows: [strictList] });
+      const release = await world.holdAt({ when: "before", kind });
+      const resume = world.freeze("n1");
+      // It does not learn that its term is over.
+      world.addRule(({ nodeId, text }) =>
+        nodeId === "n1" && !text.includes(".inbox") ? new Promise(() => {}) : undefined,
+      );
+      const allowDeleting = world.fail("delete");
+      await world.start("n2");
+      await world.run(300);
+      release();
+      resume();
+      await world.run(300);
+      world.cluster.kill("n1");
+      allowDeleting();
+      await world.replaceLeader("n3");
+      await world.expectDelivered();
+    },
+  );
+});
+
+describe("a row waits, and keeps its place", () => {
+  test("while its workflow is missing", async () => {
+    const world = await InboxWorld.open();
+    await world.write("a", ["start", "signal"], "late");
+    await world.untilLeft(NO_CODE, "a waiting");
+    await world.write("a", ["signal"]);
+    await world.write("b", ["start"]);
+    await world.untilLeft(NO_CODE, "a waiting", "a waiting");
+    await world.skip(10_000);
+    world.nodes.node("n1").registerWorkflow(late);
+    await world.expectDelivered();
+  });
+
+  test("while the history is full, without holding up retention", async () => {
+    const world = await InboxWorld.open({ historyEventsMax: 100 });
+    await world.call(async (node) => {
+      const run = await node.startWorkflow(list, null, { workflowId: "a" });
+      await run.pause();
+      await Promise.allSettled(range(100).map(() => run.signal("item")));
+    });
+    await world.write("a", ["signal", "signalWithId"]);
+    await world.untilLeft("a waiting ERR_HISTORY_LIMIT", "a waiting");
+    await world.expectRetentionToContinue();
+    await world.run(600);
+    await world.call((node) =>
+      node.startWorkflow(list, null, { workflowId: "a", ifRunning: "terminateExisting" }),
+    );
+    await world.expectDelivered();
+  });
+
+  test("while the leader is overloaded", async () => {
+    const world = await InboxWorld.open({ inFlightBytesMax: 16_384 });
+    const large = world.nodes.node("n1").startWorkflow(list, "row-".repeat(5000));
+    const release = await world.holdAt({ when: "before", kind: "commit" });
+    await world.write("a", ["start", "signal"]);
+    await world.untilLeft("a waiting ERR_OVERLOADED", "a waiting");
+    release();
+    await world.cluster.during(large);
+    await world.expectDelivered();
+  });
+
+  test("behind a start that waits for an ending run, while other ids pass", async () => {
+    const world = await InboxWorld.open();
+    const end = await world.endingRun("a");
+    await world.write("a", ["signalWithStart"], "untidy");
+    await world.run(300);
+    await world.write("a", ["signal"]);
+    await world.write("b", ["start"]);
+    await world.run(200);
+    expect(Object.keys(await world.received())).toEqual(["b"]);
+    await end();
+    await world.expectDelivered();
+  });
+
+  test("if the leader dies after deleting its predecessor", async () => {
+    const world = await InboxWorld.open({ workflows: [] });
+    await world.write("a", ["start", "signal"]);
+    await world.untilLeft(NO_CODE, "a waiting");
+    world.nodes.node("n1").registerWorkflow(list);
+    await world.holdAt({ when: "after", kind: "delete" });
+    await world.replaceLeader("n2");
+    await world.expectDelivered();
+  });
+
+  test("while a member is of an older release", async () => {
+    const world = new InboxWorld();
+    // It must join first, because newer members would refuse it.
+    world.addRule(({ text, execute }) => {
+      if (!text.startsWith("insert into raftwork.node")) return undefined;
+      return world.nodes.query(text, ["old", randomUUID(), "", LEVELS.inbox - 1, []]).then(execute);
+    });
+    await world.start("n1");
+    await world.write("a", ["start"]);
+    await world.run(600);
+    expect(await world.received()).toEqual({});
+    await world.nodes.query("delete from raftwork.node where name = 'old'");
+    await world.expectDelivered();
+  });
+});
+
+test("a take leaves a row to a later leader that takes it while the statement runs", async () => {
+  const [former, next] = [await connect(), await connect()];
+  onTestFinished(() => Promise.all([former.end(), next.end()]));
+  const databaseOf = (client) => ({
+    query: async (text, values) => (await client.query(text, values)).rows,
+  });
+  const request = { machineTime: 1, exceptIds: [], bytesMax: 1000, bodyBytesMax: 1000 };
+  const take = (client, term) => new InboxTable(databaseOf(client)).take({ ...request, term });
+  await next.query(
+    `create schema raftwork; create table raftwork.cluster as select 1 as term; ${INBOX_TABLE}`,
+  );
+  await next.query("insert into raftwork.inbox (body) values ('{}')");
+  await next.query("begin; update raftwork.cluster set term = 2");
+  expect(await take(next, 2)).toHaveLength(1);
+  const taken = take(former, 1);
+  await expect
+    .poll(() => next.query("select from pg_locks where not granted"))
+    .toMatchObject({ rowCount: 1 });
+  await next.query("commit");
+  expect(await taken).toEqual([]);
+});
