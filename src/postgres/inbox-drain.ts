@@ -236,8 +236,14 @@ class TermDrain {
 
   /** Delivers the rows of one order key until one has to wait. Those after `beforeId` wait for an earlier row. */
   async #deliver(key: string, deliveries: readonly Delivery[], beforeId: number): Promise<void> {
-    let isBlocked = false;
+    let [isBlocked, hasRefusal, hasSignalId] = [false, false, false];
     for (const { row, call } of deliveries) {
+      // The next leader may accept a refused row, and a replaced run releases the ids of signals that it has not handled. Either row
+      // would then be delivered after this one, unless its outcome is in the table.
+      if (hasRefusal || (hasSignalId && call.type === "start")) {
+        isBlocked ||= !(await this.#maybeRecord(key));
+        hasRefusal = hasSignalId = false;
+      }
       if (isBlocked || row.id > beforeId) {
         this.#failed(row, call, () => ({ key }));
         continue;
@@ -247,9 +253,21 @@ class TermDrain {
         this.#outcomes.push({ row, setback: null });
       } catch (error) {
         const setback = () => this.#reported(row, error, this.#waitAfter(error, call, key));
-        isBlocked = this.#failed(row, call, setback)?.key !== undefined;
+        const found = this.#failed(row, call, setback);
+        isBlocked = found?.key !== undefined;
+        hasRefusal = found !== null;
       }
+      hasSignalId ||= call.type === "signal" && call.signal.signalId !== undefined;
     }
+  }
+
+  /** Writes the known outcomes of one order key ahead of `settle`, which repeats that and reports errors. Returns false if it fails. */
+  #maybeRecord(key: string): Promise<boolean> {
+    const outcomes = this.#outcomes.filter(({ row }) => this.#taken.get(row) === key);
+    return this.#parts.table.settle(this.#parts.term, outcomes).then(
+      () => true,
+      () => false,
+    );
   }
 
   /** Records the outcome of a row that this leader has not delivered. After the term it is unknown, and left to the next leader. */

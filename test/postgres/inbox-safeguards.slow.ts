@@ -128,7 +128,7 @@ describe("a delivered row is neither refused nor kept", () => {
     await world.expectDelivered();
   });
 
-  test.each(["take"])(
+  test.each(["take", "put back"])(
     "by the late %s of a former leader with a stricter schema",
     async (kind) => {
       const world = await withRows({ workflows: [strictList] });
@@ -228,6 +228,28 @@ describe("a row waits, and keeps its place", () => {
     await world.run(600);
     expect(await world.received()).toEqual({});
     await world.nodes.query("delete from raftwork.node where name = 'old'");
+    await world.expectDelivered();
+  });
+});
+
+describe("the run that a later row has started gets no signal", () => {
+  test("that a dead leader has refused", async () => {
+    const world = await InboxWorld.open();
+    await world.insert("a", BODIES.signalWithId("row-0000"));
+    await world.write("a", ["start"]);
+    await world.holdAt({ when: "before", kind: "put back" });
+    await world.replaceLeader("n2");
+    await world.expectDelivered("a refused ERR_WORKFLOW_NOT_FOUND");
+  });
+
+  test("whose signalId the replaced run has released", async () => {
+    const world = await InboxWorld.open();
+    await world.call(async (node) =>
+      (await node.startWorkflow(list, null, { workflowId: "a" })).pause(),
+    );
+    await world.write("a", ["signalWithId", "start"]);
+    await world.holdAt(BEFORE_DELETE);
+    await world.replaceLeader("n2");
     await world.expectDelivered();
   });
 });
