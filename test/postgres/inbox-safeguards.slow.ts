@@ -115,6 +115,20 @@ describe("a row has its effect once", () => {
     await world.insert("a", BODIES.signalWithId("row-0002"));
     await world.expectDelivered();
   });
+
+  test("if retention.runs would delete the run that remembers its signalId", async () => {
+    const world = await InboxWorld.open({ retention: { endedRunsMax: 1 } });
+    await world.write("a", ["start", "signalWithId"]);
+    await world.holdAt(BEFORE_DELETE);
+    await world.call((node) => node.getRun("a").signal("item", "continue"));
+    await world.outlastRequestIds();
+    await world.replaceLeader("n2");
+    await world.expectDelivered();
+    await world.expectRetentionToContinue();
+    await world.call(async (node) => (await node.startWorkflow(list)).terminate());
+    await world.outlastRequestIds();
+    expect(await world.received()).toEqual({});
+  });
 });
 
 describe("a delivered row is neither refused nor kept", () => {
