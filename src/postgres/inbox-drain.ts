@@ -84,7 +84,7 @@ export class InboxDrain {
 
   /** Requests a pass. */
   wake(): void {
-    if (this.#parts.group.leads) this.#job.wake();
+    if (this.#parts.group.leads || isMixed(this.#parts.group)) this.#job.wake();
   }
 
   /** Starts no more passes, and resolves when the current one has ended. */
@@ -102,6 +102,8 @@ export class InboxDrain {
   async #pass(): Promise<void> {
     const { group, scheduler } = this.#parts;
     const { dispatchTerm: term } = group.callContext.parts.applyLoop;
+    if (term === null && isMixed(group))
+      return (this.#current ??= new TermDrain({ ...this.#parts, term: 0 })).checkAsFollower();
     if (term === null || group.hold !== null || group.callContext.isClosed) return;
     if (this.#current?.isCurrent !== true) this.#current = new TermDrain({ ...this.#parts, term });
     const drain = this.#current;
@@ -166,6 +168,11 @@ class TermDrain {
     if (this.hasRows) this.activeAt = scheduler.now();
   }
 
+  /** Warns of waiting rows, which the leader of an older release does not know. */
+  async checkAsFollower(): Promise<void> {
+    if (this.#isDue("follower")) await this.#check();
+  }
+
   /** Writes the known outcomes to the table. */
   async settle(): Promise<void> {
     const { length } = this.#outcomes;
@@ -190,7 +197,7 @@ class TermDrain {
     const { takenAt, hasReady, hasWaiting } = await table.overview();
     this.takenAt = takenAt ?? Infinity;
     this.#hasWaiting = hasWaiting;
-    if (levelOfAll(group.members().members) < LEVELS.inbox) {
+    if (isMixed(group)) {
       if (hasReady) this.#warn({}, "the rows of the inbox wait until all members are upgraded");
       return false;
     }
@@ -314,6 +321,11 @@ class TermDrain {
     this.#rarelyAt.set(name, now);
     return true;
   }
+}
+
+/** True while a member is of a release without the inbox. */
+function isMixed(group: CallingLeader["group"]): boolean {
+  return levelOfAll(group.members().members) < LEVELS.inbox;
 }
 
 /** Starts that a debounce merges by their key keep their order too. Other starts without a workflow id have none. */

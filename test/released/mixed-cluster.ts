@@ -93,6 +93,11 @@ export class MixedCluster {
     return NODE_IDS.filter((nodeId) => this.#nodes.get(nodeId)?.build === build);
   }
 
+  /** Returns what a node's processes have logged. */
+  outputOf(nodeId: string): string {
+    return this.#log.filter((text) => text.startsWith(nodeId)).join("");
+  }
+
   /** Returns the effects of a workflow id in the order of their first attempts. */
   async effectsOf(workflowId: string): Promise<string[]> {
     const lines = new Set((await readFile(this.executions, "utf8")).split("\n"));
