@@ -4,6 +4,7 @@ import { ELECTION_MUTANTS } from "./elections.ts";
 import { ENTITY_MUTANTS } from "./entities.ts";
 import { FEATURE_MUTANTS } from "./features.ts";
 import { HOST_MUTANTS } from "./host.ts";
+import { INBOX_MUTANTS } from "./inbox.ts";
 import { JOURNAL_MUTANTS } from "./journal.ts";
 import { MEMBERSHIP_MUTANTS } from "./membership.ts";
 import type { Mutant } from "./mutant.ts";
@@ -28,4 +29,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...FEATURE_MUTANTS,
   ...REPAIR_MUTANTS,
   ...OPERATOR_MUTANTS,
+  ...INBOX_MUTANTS,
 ];
