@@ -12,6 +12,7 @@ import type {
   MessageCall,
   PromiseSettled,
   RunStart,
+  Signal,
   StepSettled,
   TerminateCall,
 } from "../model/commands/command.ts";
@@ -39,6 +40,8 @@ import { refusesMessage } from "./unhandled.ts";
 /** Applies a call, or returns the first outcome of a repeated request. */
 export function applyCall(entry: Entry<CallCommand>, changes: BatchChanges): CommandResult {
   const { command } = entry;
+  if (command.type === "Signal" && command.callId)
+    return signalOnce(command, command.callId, changes);
   const first = requestResult(command, changes);
   if (first !== undefined && !mayRetry(command, first)) return first;
   const kind = REQUEST_KINDS[command.type];
@@ -49,6 +52,21 @@ export function applyCall(entry: Entry<CallCommand>, changes: BatchChanges): Com
     retainRequest(command, request, changes);
   else putRequest(command, request, changes);
   return { type: "call", kind, ...found };
+}
+
+/** Applies a signal that has a sender's id, and also stores its outcome under the id of the call. */
+function signalOnce(
+  { callId: _, ...signal }: Signal,
+  requestId: Uint8Array,
+  changes: BatchChanges,
+): CommandResult {
+  const { machineTime } = changes;
+  const call = { ...signal, requestId };
+  const first = requestResult(call, changes);
+  if (first !== undefined) return first;
+  const result = applyCall(entryOf(signal, machineTime), changes);
+  if (result.type === "call") putRequest(call, { machineTime, ...result }, changes);
+  return result;
 }
 
 /**

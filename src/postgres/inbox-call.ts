@@ -21,7 +21,6 @@ import {
 } from "../http/start-body.ts";
 import { assertWellFormed, nameProblem } from "../model/base/names.ts";
 import { parseJson } from "../util/json-text.ts";
-import { signalRequestId } from "../workflow/execution/context/send-ids.ts";
 import { activeTracing } from "../workflow/execution/tracing.ts";
 import type { WorkflowGroup } from "../workflow/group.ts";
 import type { TakenRow } from "./inbox-table.ts";
@@ -127,8 +126,7 @@ export function isDelivered(
 ): boolean {
   const workflowId = call?.workflowId ?? row.workflowId ?? row.requestId;
   if (nameProblem(workflowId) !== null) return false;
-  const signalId = call?.type === "signal" ? call.signal.signalId : undefined;
-  const requestId = signalId === undefined ? requestIdOf(row) : signalRequestId(signalId);
+  const requestId = requestIdOf(row);
   return (["RunStart", "Signal"] as const).some((type) => {
     const result = group.callContext.parts.applyLoop.machine.requestResult({
       type,

@@ -3,7 +3,7 @@
  *
  * A row has its effect once, wherever a leader dies or freezes:
  * - Its call has the row's request id. That changes only after a definite failure, and only in the term that took the row last.
- * - A row is marked as taken before its call. Retention stands still at the earliest mark, so the state remembers the request id. Older
+ * - A row is marked as taken before its call. No request id from the earliest mark on expires. Older
  *   releases do not read the marks, so rows wait until all members do.
  * - A call is made only in the term that took the row, and has no timeout. Its outcome is known unless that term ends.
  * - A row that fails is looked up in the state, because an earlier leader may have delivered it.
@@ -12,6 +12,7 @@
  * is put back to wait, so that a slow or blocked workflow id holds up no other. There is no cursor, because a lower id can commit later,
  * and no notification, because PostgreSQL commits transactions that notify one at a time.
  */
+import type { InboxRow } from "../api/inbox.ts";
 import { PayloadTooLargeError, type RaftworkError } from "../errors/index.ts";
 import { bodyBytesMax } from "../http/values.ts";
 import { LEVELS } from "../model/base/levels.ts";
@@ -60,6 +61,8 @@ interface InboxDrainParts extends Dependencies, Omit<CallingLeader, "term"> {
   readonly table: InboxTable;
 }
 
+type RowError = NonNullable<InboxRow["error"]>;
+
 interface Delivery {
   readonly row: TakenRow;
   readonly call: InboxCall;
@@ -77,7 +80,7 @@ export class InboxDrain {
     this.#job = new Job("inbox", parts, () => this.#pass());
   }
 
-  /** The machine time at which retention has to stand still: 0 until this leader has read the marks. */
+  /** The machine time from which request ids must not expire: 0 until this leader has read the marks. */
   get takenAt(): number {
     return this.#current?.isCurrent === true ? this.#current.takenAt : 0;
   }
@@ -127,6 +130,7 @@ class TermDrain {
   readonly #outcomes: { row: TakenRow; setback: Setback | null }[] = [];
   /** Order keys of settled rows, whose next rows may be waiting. */
   readonly #settledKeys = new Set<string | null | undefined>();
+  #recording: Promise<boolean> | null = null;
   #hasWaiting = false;
   /** The workflows for which rows were last made ready. */
   #deployed: ReadonlySet<string> = new Set();
@@ -191,7 +195,7 @@ class TermDrain {
     if (use === "unused") this.takenAt = Infinity;
     if (use === "denied") {
       const fix = "run the statements of `raftwork postgres sql --grant USER`";
-      this.#warn({ fix }, "this node may not use the inbox; its rows wait, and no run expires");
+      this.#warn({ fix }, "this node may not use the inbox; its rows wait, and the state grows");
     }
     if (use !== "used") return false;
     const { takenAt, hasReady, hasWaiting } = await table.overview();
@@ -235,7 +239,7 @@ class TermDrain {
         byKey.get(key)?.push({ row, call });
       } catch (error) {
         this.#taken.set(row, null);
-        this.#failed(row, null, () => this.#reported(row, error, {}));
+        this.#failed(row, null, () => this.#reported(row, this.#described(error), {}));
       }
     }
     return byKey;
@@ -243,14 +247,11 @@ class TermDrain {
 
   /** Delivers the rows of one order key until one has to wait. Those after `beforeId` wait for an earlier row. */
   async #deliver(key: string, deliveries: readonly Delivery[], beforeId: number): Promise<void> {
-    let [isBlocked, hasRefusal, hasSignalId] = [false, false, false];
+    let [isBlocked, isRefused] = [false, false];
     for (const { row, call } of deliveries) {
-      // The next leader may accept a refused row, and a replaced run releases the ids of signals that it has not handled. Either row
-      // would then be delivered after this one, unless its outcome is in the table.
-      if (hasRefusal || (hasSignalId && call.type === "start")) {
-        isBlocked ||= !(await this.#maybeRecord(key));
-        hasRefusal = hasSignalId = false;
-      }
+      // The next leader may accept a refused row. It would deliver it after this one, unless the refusal is in the table.
+      if (isRefused) isBlocked = !(await this.#maybeRecordRefusals());
+      isRefused = false;
       if (isBlocked || row.id > beforeId) {
         this.#failed(row, call, () => ({ key }));
         continue;
@@ -259,22 +260,27 @@ class TermDrain {
         await makeCall(row, call, this.#parts);
         this.#outcomes.push({ row, setback: null });
       } catch (error) {
-        const setback = () => this.#reported(row, error, this.#waitAfter(error, call, key));
+        const setback = () => this.#setbackOf({ row, call }, key, error);
         const found = this.#failed(row, call, setback);
         isBlocked = found?.key !== undefined;
-        hasRefusal = found !== null;
+        isRefused = found !== null && !isBlocked;
       }
-      hasSignalId ||= call.type === "signal" && call.signal.signalId !== undefined;
     }
   }
 
-  /** Writes the known outcomes of one order key ahead of `settle`, which repeats that and reports errors. Returns false if it fails. */
-  #maybeRecord(key: string): Promise<boolean> {
-    const outcomes = this.#outcomes.filter(({ row }) => this.#taken.get(row) === key);
-    return this.#parts.table.settle(this.#parts.term, outcomes).then(
-      () => true,
-      () => false,
-    );
+  /** Writes the refusals ahead of `settle`, which repeats that and reports errors. Callers in one turn share a statement. */
+  #maybeRecordRefusals(): Promise<boolean> {
+    const { table, term, scheduler } = this.#parts;
+    const record = async (): Promise<boolean> => {
+      await new Promise<void>((resolve) => scheduler.setImmediate(resolve));
+      this.#recording = null;
+      await table.settle(
+        term,
+        this.#outcomes.filter(({ setback }) => setback && !setback.key),
+      );
+      return true;
+    };
+    return (this.#recording ??= record().catch(() => false));
   }
 
   /** Records the outcome of a row that this leader has not delivered. After the term it is unknown, and left to the next leader. */
@@ -285,25 +291,40 @@ class TermDrain {
     return setback;
   }
 
-  /** Returns what a row waits for after an error; nothing if it is refused. */
-  #waitAfter(error: unknown, call: InboxCall, key: string): Setback {
+  /** Decides whether a row waits after an error, and for what. */
+  #setbackOf({ row, call }: Delivery, key: string, error: unknown): Setback {
     const { code, retryable } = Object(error) as RaftworkError;
-    if (!retryable && !PASSING.includes(code)) return {};
-    // The run of a signal may end without its workflow coming back.
-    if (code !== "ERR_WORKFLOW_NOT_REGISTERED" || call.type === "signal") return { key };
-    const needs = asciiJson([call.workflow, call.options.version]);
-    // A member may have published a workflow that it does not serve.
-    return this.#deployed.has(needs) ? { key } : { key, needs };
+    // A signal is retried by time instead, because its run may end without the workflow coming back.
+    if (code === "ERR_WORKFLOW_NOT_REGISTERED" && call.type === "start") {
+      const { version } = call.options;
+      const needs = asciiJson([call.workflow, version]);
+      const message = `No member has the workflow ${JSON.stringify(call.workflow)}${version ? ` in version ${version}` : ""}`;
+      // A member may have published a workflow that it does not serve.
+      return this.#reported(
+        row,
+        { code, message },
+        this.#deployed.has(needs) ? { key } : { key, needs },
+      );
+    }
+    return this.#reported(
+      row,
+      this.#described(error),
+      retryable || PASSING.includes(code) ? { key } : {},
+    );
+  }
+
+  #described(error: unknown): RowError {
+    const { redactErrors = true } = this.#parts.group.callContext.parts.settings;
+    const { code, name, message } = failureOf(redactErrors ? redactError(error) : error);
+    return { code: code || name, message: message.slice(0, MESSAGE_LENGTH_MAX) };
   }
 
   /** Logs an error, and adds it to a setback. */
-  #reported({ id, workflowId }: TakenRow, error: unknown, { key, needs }: Setback): Setback {
-    const { redactErrors = true } = this.#parts.group.callContext.parts.settings;
-    const failure = failureOf(redactErrors ? redactError(error) : error);
-    const [code, message] = [
-      failure.code || failure.name,
-      failure.message.slice(0, MESSAGE_LENGTH_MAX),
-    ];
+  #reported(
+    { id, workflowId }: TakenRow,
+    { code, message }: RowError,
+    { key, needs }: Setback,
+  ): Setback {
     const text = key === undefined ? "a row of the inbox was refused" : "a row of the inbox waits";
     this.#warn({ id, workflowId, code, reason: message, fix: "see `raftwork inbox list`" }, text);
     return { key, needs, error: asciiJson({ code, message }) };

@@ -287,10 +287,9 @@ export class ServerApp {
     const nodeId = answered?.leaderNodeId ?? answered?.nodeId;
     if (nodeId !== undefined) about.nodeId = nodeId;
     if (answer.body === undefined) return new Response(null, { status });
-    const headers = { "content-type": "application/json" };
     const text = JSON.stringify(answer.body, view.areHidden ? withoutMessages : undefined);
     this.#bodies.set(request, text);
-    return new Response(null, { status, headers });
+    return new Response(null, { status, headers: { "content-type": "application/json" } });
   }
 
   /** Logs one line for a mutating call, without any values. audit-chain.ts lists the fields that its hash covers. */

@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { LEVELS } from "../../src/model/base/levels.ts";
-import { INBOX_TABLE, InboxTable } from "../../src/postgres/inbox-table.ts";
+import { InboxTable, inboxSql } from "../../src/postgres/inbox-table.ts";
 import { connect, stopServer } from "../support/postgres-nodes.ts";
 import { range } from "../support/suite.ts";
 import { BODIES, InboxWorld, late, list, strictList } from "./inbox-world.ts";
@@ -116,18 +116,30 @@ describe("a row has its effect once", () => {
     await world.expectDelivered();
   });
 
-  test("if retention.runs would delete the run that remembers its signalId", async () => {
+  test("if retention.runs has deleted the run that remembered its signalId", async () => {
     const world = await InboxWorld.open({ retention: { endedRunsMax: 1 } });
     await world.write("a", ["start", "signalWithId"]);
     await world.holdAt(BEFORE_DELETE);
     await world.call((node) => node.getRun("a").signal("item", "continue"));
-    await world.outlastRequestIds();
-    await world.replaceLeader("n2");
-    await world.expectDelivered();
-    await world.expectRetentionToContinue();
+    await world.run(100);
     await world.call(async (node) => (await node.startWorkflow(list)).terminate());
     await world.outlastRequestIds();
+    await world.replaceLeader("n2");
+    await world.untilLeft();
     expect(await world.received()).toEqual({});
+  });
+
+  test("if another caller replaces the run, which releases its signalId", async () => {
+    const world = await InboxWorld.open();
+    const options = { workflowId: "a", ifRunning: "terminateExisting" };
+    const start = () =>
+      world.call(async (node) => (await node.startWorkflow(list, null, options)).pause());
+    await start();
+    await world.write("a", ["signalWithId"]);
+    await world.holdAt(BEFORE_DELETE);
+    await start();
+    await world.replaceLeader("n2");
+    await world.expectDelivered();
   });
 });
 
@@ -277,7 +289,7 @@ test("a take leaves a row to a later leader that takes it while the statement ru
   const request = { machineTime: 1, exceptIds: [], bytesMax: 1000, bodyBytesMax: 1000 };
   const take = (client, term) => new InboxTable(databaseOf(client)).take({ ...request, term });
   await next.query(
-    `create schema raftwork; create table raftwork.cluster as select 1 as term; ${INBOX_TABLE}`,
+    `create schema raftwork; create table raftwork.cluster as select 1 as term; ${inboxSql("raftwork")}`,
   );
   await next.query("insert into raftwork.inbox (body) values ('{}')");
   await next.query("begin; update raftwork.cluster set term = 2");

@@ -253,8 +253,13 @@ export class InboxWorld {
     expect(await this.received()).toEqual(this.#expected);
   }
 
+  /** Checks that a new request id expires, so that its repeat no longer gets the first answer. */
   async expectRetentionToContinue(): Promise<void> {
+    const requestId = new Uint8Array(16).fill(this.#rows);
+    const start = () =>
+      this.call((node) => node.forRequest(requestId, "probe").startWorkflow(list));
+    await start();
     await this.outlastRequestIds();
-    expect(await this.call((node) => node.countRuns({ workflowName: "brief" }))).toBe(0);
+    expect((await start()).started).toBe(false);
   }
 }

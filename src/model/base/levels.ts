@@ -105,6 +105,6 @@ export const LEVELS = {
   storedRetention: 7,
   /** `StepAttemptStarted.survived`, which resets the interruptions of a step. */
   survivedAttempts: 7,
-  /** The delivery of the inbox. An older leader would let the request ids of its rows expire. */
+  /** `Signal.callId`, and the delivery of the inbox. An older leader would let the request ids of its rows expire. */
   inbox: 7,
 } as const;

@@ -82,13 +82,14 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
   ],
   // TimerFired: settles.
   [7, new Map([[4, 2]])],
-  // Signal: follow, workflow_name, keep_id.
+  // Signal: follow, workflow_name, keep_id, call_id.
   [
     9,
     new Map([
       [8, 2],
       [9, 2],
       [10, 2],
+      [12, LEVELS.inbox],
     ]),
   ],
   // Update: is_unvalidated.

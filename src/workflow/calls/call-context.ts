@@ -152,7 +152,10 @@ export class CallContext {
     const { applyLoop, historyLimits } = this.parts;
     return this.propose<void>(bounds, {
       encode: (knownLevel) => encodeCall(command, knownLevel),
-      request: command,
+      request:
+        command.type === "Signal" && command.callId
+          ? { ...command, requestId: command.callId }
+          : command,
       acceptOf: () => this.acceptOf(command),
       name: `${called.name} of ${JSON.stringify(command.workflowId)}`,
       answer: (result) => {

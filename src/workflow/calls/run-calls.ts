@@ -23,8 +23,10 @@ export function signalRun(
   const { historyLimits } = context.parts;
   const requestId = signalId === null ? context.requestId(bounds) : signalRequestId(signalId);
   const keepId = signalId !== null;
+  // The next leader repeats a call that is bound to a term, which is no second send.
+  const callId = keepId && bounds.term !== undefined ? bounds.requestId : undefined;
   return context.proposeToRun(
-    { type: "Signal", ...target, requestId, name, payload, ...historyLimits, keepId },
+    { type: "Signal", ...target, requestId, name, payload, ...historyLimits, keepId, callId },
     { name: `signal ${JSON.stringify(name)}`, target, needsRunning: true },
     bounds,
   );

@@ -64,7 +64,7 @@ type Run = Pick<ActiveRun, keyof KeptRun | "workflowName" | "workflowVersion">;
 export class RetentionScan {
   /** Number of runs that this node has deleted early, for the metrics. */
   deletedEarly = 0;
-  /** Returns the machine time at which expiry stands still, because calls from then on may still be repeated. */
+  /** Returns the machine time at which the expiry of request ids stands still, because calls from then on may still be repeated. */
   standsAt = (): number => Infinity;
   readonly stored: StoredRetention;
   readonly #options: RetentionScanOptions;
@@ -171,9 +171,10 @@ export class RetentionScan {
         now,
       );
     const { endedRuns } = machine();
-    const machineTime = Math.min(this.#options.machineTimeNow(), this.standsAt());
+    const machineTime = this.#options.machineTimeNow();
     // Without a mark that is old enough, this node cannot tell the real age of request ids, so 0 lets none of them expire.
-    const repeatedBefore = this.#newestExpiredMark()?.machineTime ?? 0;
+    const expiredBefore = this.#newestExpiredMark()?.machineTime ?? 0;
+    const repeatedBefore = Math.min(expiredBefore, this.standsAt() - DEDUPE_WINDOW_MS);
     const isOverLimit = endedRuns > retention.endedRunsMax;
     const foreverRuns = isOverLimit ? await this.#forever.count(machine()) : 0;
     const plan = new RetentionPlan({

@@ -371,7 +371,12 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
   ),
   fc.record<TimerCancelled>({ type: fc.constant("TimerCancelled" as const), ...ref, key }),
   fc.record<Signal>(
-    { type: fc.constant("Signal" as const), ...message, withStart: fc.constant(true) },
+    {
+      type: fc.constant("Signal" as const),
+      ...message,
+      withStart: fc.constant(true),
+      callId: message.requestId,
+    },
     { requiredKeys: [...MESSAGE] },
   ),
   fc.record<Update>(

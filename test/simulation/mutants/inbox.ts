@@ -56,17 +56,11 @@ export const INBOX_MUTANTS: readonly Mutant[] = [
     replacement: "this.#current ?",
     test: named("if a node leads again while a statement of its earlier term hangs"),
   }),
-  mutant("inbox: mark never released", "no run expires any more", {
+  mutant("inbox: mark never released", "no request id expires any more", {
     file: DRAIN,
     original: "= takenAt ?? Infinity",
     replacement: "= takenAt ?? this.takenAt",
     test: named("if the delete hangs for longer than request ids live, and the leader dies"),
-  }),
-  mutant("inbox: signalId deleted early", "the next run gets the signal again", {
-    file: "src/machine/retention.ts",
-    original: "closedAt > this.#input.machineTime",
-    replacement: "false",
-    test: named("if retention.runs would delete the run that remembers its signalId"),
   }),
   mutant("inbox: old members ignored", "an old leader would let request ids expire", {
     file: DRAIN,
@@ -122,11 +116,11 @@ export const INBOX_MUTANTS: readonly Mutant[] = [
     replacement: "false",
     test: named("by a next leader with $code"),
   }),
-  mutant("inbox: look-up without signalId", "other code refuses a delivered signal", {
-    file: CALL,
-    original: "signalRequestId(signalId)",
-    replacement: "requestIdOf(row)",
-    test: named("by a next leader with $code"),
+  mutant("inbox: only the signalId", "a signal reaches two runs", {
+    file: "src/workflow/calls/run-calls.ts",
+    original: "keepId && bounds.term",
+    replacement: "false && bounds.term",
+    test: named("if another caller replaces the run, which releases its signalId"),
   }),
   mutant("inbox: signalId dropped", "a repeated signal arrives twice", {
     file: CALL,
@@ -160,15 +154,9 @@ export const INBOX_MUTANTS: readonly Mutant[] = [
   }),
   mutant("inbox: refusal not recorded first", "a refused signal reaches a later run", {
     file: DRAIN,
-    original: "if (hasRefusal || ",
-    replacement: "if (",
+    original: "if (isRefused)",
+    replacement: "if (false)",
     test: named("by the late %s of a former leader with a stricter schema"),
-  }),
-  mutant("inbox: signalId not recorded first", "a signal reaches two runs", {
-    file: DRAIN,
-    original: "hasSignalId && ",
-    replacement: "false && ",
-    test: named("whose signalId the replaced run has released"),
   }),
   mutant("inbox: next row not woken", "each row waits for a minute", {
     file: DRAIN,
