@@ -210,6 +210,8 @@ export class PostgresHost implements RaftHost {
     const { catalog, direct, clusterId, database } = this.#options;
     this.#group = group;
     group.retention.standsAt = () => this.#drain?.takenAt ?? 0;
+    group.timers.awaitsSignal = (run, deadline) =>
+      this.#drain?.mayHaveSignal(run, deadline) ?? true;
     this.membersChanged(group.members());
     const parts = this.#clusterParts();
     const handlers = groupHandlers({ ...parts, catalog });

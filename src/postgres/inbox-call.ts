@@ -37,8 +37,11 @@ const signalRow = v.strictObject({
   ...requestEntries,
 });
 
-/** Limits the validation of a row, and the wait of a start for an ending run. */
+/** Limits the validation of a row. */
 const BOUNDS: CallBounds = { timeoutMs: 10_000, abortSignal: undefined };
+
+/** A start waits half of this for an ending run, in ms. Then its row is put back. */
+const CALL_MS = 2000;
 
 /** The call that a row asks for. */
 export type InboxCall =
@@ -64,7 +67,8 @@ export function decodeRow(column: string | null, text: string): InboxCall {
   const field = "the body";
   const parsed = parseJson(text);
   if (parsed.type !== "value") throw new InvalidArgumentError({ field, ...parsed });
-  const keys = Object(parsed.value) as object;
+  const keys = dropNulls(parsed.value);
+  dropNulls(keys["signal"]);
   if ("signal" in keys && !("workflow" in keys)) {
     const { signal, values, workflowId } = checked(signalRow, parsed.value, field);
     const target = workflowIdOf(column, workflowId) as string;
@@ -83,6 +87,15 @@ export function decodeRow(column: string | null, text: string): InboxCall {
     options: startOptions(options, null),
     trace,
   };
+}
+
+/** SQL, and the JSON of many languages, write null for an option that is not set. */
+function dropNulls(value: unknown): Record<string, unknown> {
+  const fields = (
+    typeof value === "object" && !Array.isArray(value) ? (value ?? {}) : {}
+  ) as Record<string, unknown>;
+  for (const key in fields) if (fields[key] === null && key !== "input") delete fields[key];
+  return fields;
 }
 
 function workflowIdOf(column: string | null, inBody: string | undefined): string | undefined {
@@ -104,7 +117,12 @@ export async function makeCall(
   const { calls, callContext } = leader.group;
   const { applyLoop, logger, nodeId } = callContext.parts;
   const { timeoutMs, abortSignal } = BOUNDS;
-  const bounds = { timeoutMs, abortSignal, requestId: requestIdOf(row), term: leader.term };
+  const bounds = {
+    timeoutMs: CALL_MS,
+    abortSignal,
+    requestId: requestIdOf(row),
+    term: leader.term,
+  };
   const late = (): Error => new CallTimeoutError({ peer: nodeId, method: "validate", timeoutMs });
   if (call.type === "signal") {
     const run = applyLoop.machine.activeRun(call.workflowId);

@@ -13,8 +13,9 @@
  * and no notification, because PostgreSQL commits transactions that notify one at a time.
  */
 import type { InboxRow } from "../api/inbox.ts";
-import { PayloadTooLargeError, type RaftworkError } from "../errors/index.ts";
+import { NonRetryableError, PayloadTooLargeError, RaftworkError } from "../errors/index.ts";
 import { bodyBytesMax } from "../http/values.ts";
+import type { ActiveRun } from "../machine/effects.ts";
 import { LEVELS } from "../model/base/levels.ts";
 import { levelOfAll } from "../model/commands/members.ts";
 import { failureOf } from "../model/failure.ts";
@@ -28,6 +29,7 @@ import {
   makeCall,
 } from "./inbox-call.ts";
 import {
+  ALONE_AFTER,
   asciiJson,
   BATCH_ROWS,
   type InboxTable,
@@ -43,11 +45,15 @@ const POLLS = [
 ];
 /** Interval at which the marks are read, in ms. */
 const CHECK_MS = 5000;
+/** A ready row of this age shows a backlog, in ms. */
+const BACKLOG_MS = 1000;
 /** Interval of equal warnings, and of the search for rows whose predecessor an application has deleted, in ms. */
 const RARELY_MS = 60_000;
 /** Limits on the rows that are taken and not settled. The bytes are a share of `inFlightBytesMax`. */
 const TAKEN_ROWS_MAX = 4 * BATCH_ROWS;
 const TAKEN_BYTES_SHARE = 1 / 8;
+/** A row is refused after this many interruptions, or after as many tries in which a schema has thrown. */
+const FAILURES_MAX = 2 * ALONE_AFTER;
 const MESSAGE_LENGTH_MAX = 2000;
 /** Errors after which a row waits, besides the retryable ones. */
 const PASSING = [
@@ -85,6 +91,13 @@ export class InboxDrain {
     return this.#current?.isCurrent === true ? this.#current.takenAt : 0;
   }
 
+  /** True if the table may have a signal for a run from before a machine time, which is late because of an outage or a backlog. */
+  mayHaveSignal(run: ActiveRun, before: number): boolean {
+    const { dispatchTerm: term } = this.#parts.group.callContext.parts.applyLoop;
+    if (this.#current?.isCurrent !== true) this.wake();
+    return term === null || this.#ofTerm(term).mayHaveSignal(run, before);
+  }
+
   /** Requests a pass. */
   wake(): void {
     if (this.#parts.group.leads || isMixed(this.#parts.group)) this.#job.wake();
@@ -102,14 +115,18 @@ export class InboxDrain {
     await this.#current?.settle().catch(() => null);
   }
 
+  #ofTerm(term: number): TermDrain {
+    if (this.#current?.isCurrent !== true) this.#current = new TermDrain({ ...this.#parts, term });
+    return this.#current;
+  }
+
   async #pass(): Promise<void> {
     const { group, scheduler } = this.#parts;
     const { dispatchTerm: term } = group.callContext.parts.applyLoop;
     if (term === null && isMixed(group))
       return (this.#current ??= new TermDrain({ ...this.#parts, term: 0 })).checkAsFollower();
     if (term === null || group.hold !== null || group.callContext.isClosed) return;
-    if (this.#current?.isCurrent !== true) this.#current = new TermDrain({ ...this.#parts, term });
-    const drain = this.#current;
+    const drain = this.#ofTerm(term);
     const poll = POLLS.find(({ withinMs }) => scheduler.now() - drain.activeAt < withinMs);
     if (this.#timer !== null) scheduler.clearTimeout(this.#timer);
     this.#timer = poll ? scheduler.setTimeout(() => this.wake(), poll.everyMs) : null;
@@ -136,10 +153,15 @@ class TermDrain {
   #deployed: ReadonlySet<string> = new Set();
   /** The monotonic time until which rows are taken without another check. */
   #checkedUntil = -Infinity;
+  /** The late signals by workflow id, with the machine time of the first. Null until this term has looked for them. */
+  #signals: Map<string | null, { since: number; lastId: number }> | null = null;
+  /** The monotonic time at which the last pass succeeded, or else the term began. */
+  #passedAt: number;
   readonly #rarelyAt = new Map<string, number>();
 
   constructor(parts: InboxDrainParts & CallingLeader) {
     this.#parts = parts;
+    this.#passedAt = parts.scheduler.now();
   }
 
   get isCurrent(): boolean {
@@ -151,9 +173,22 @@ class TermDrain {
     return this.#taken.size > 0;
   }
 
+  mayHaveSignal({ workflowId, workflowName, workflowVersion }: ActiveRun, before: number): boolean {
+    const { group, scheduler } = this.#parts;
+    // A signal waits for a node with its schema. Without that, the run could do nothing with a timer either.
+    if (this.#hasWaiting && !group.callContext.parts.registry.get(workflowName, workflowVersion))
+      return true;
+    // A locked table must not stop the timers.
+    if (scheduler.now() > this.#passedAt + CHECK_MS) return false;
+    return this.#signals === null || (this.#signals.get(workflowId)?.since ?? Infinity) <= before;
+  }
+
   async pass(): Promise<void> {
     const { table, scheduler } = this.#parts;
-    if (scheduler.now() >= this.#checkedUntil && !(await this.#check())) return;
+    if (scheduler.now() >= this.#checkedUntil && !(await this.#check())) {
+      this.#signals = new Map();
+      return;
+    }
     await this.settle();
     const busy = new Set<unknown>(this.#taken.values());
     if (this.#hasWaiting) {
@@ -169,7 +204,8 @@ class TermDrain {
       const beforeId = busy.has(key) ? 0 : (waiting?.get(key) ?? Infinity);
       this.#deliver(key, deliveries, beforeId).catch(this.#parts.onFatal);
     }
-    if (this.hasRows) this.activeAt = scheduler.now();
+    this.#passedAt = scheduler.now();
+    if (this.hasRows) this.activeAt = this.#passedAt;
   }
 
   /** Warns of waiting rows, which the leader of an older release does not know. */
@@ -185,10 +221,12 @@ class TermDrain {
       this.#hasWaiting ||= setback?.key !== undefined;
       this.#settledKeys.add(this.#taken.get(row));
       this.#taken.delete(row);
+      const isLast = row.id === this.#signals?.get(row.workflowId)?.lastId;
+      if (setback?.key ? setback.error : isLast) this.#signals?.delete(row.workflowId);
     }
   }
 
-  /** Reads the marks. Returns true if rows can be delivered. */
+  /** Reads the marks and the late signals. Returns true if rows can be delivered. */
   async #check(): Promise<boolean> {
     const { table, group, scheduler } = this.#parts;
     const use = await table.probe();
@@ -198,14 +236,23 @@ class TermDrain {
       this.#warn({ fix }, "this node may not use the inbox; its rows wait, and the state grows");
     }
     if (use !== "used") return false;
-    const { takenAt, hasReady, hasWaiting } = await table.overview();
+    const isFirst = this.#signals === null && this.isCurrent;
+    // This leader may have the code that the last one lacked.
+    if (isFirst) await table.wakeDelayed();
+    const { takenAt, readyMs, hasWaiting } = await table.overview();
     this.takenAt = takenAt ?? Infinity;
     this.#hasWaiting = hasWaiting;
     if (isMixed(group)) {
-      if (hasReady) this.#warn({}, "the rows of the inbox wait until all members are upgraded");
+      if (readyMs !== null)
+        this.#warn({}, "the rows of the inbox wait until all members are upgraded");
       return false;
     }
     if (hasWaiting && this.#isDue("search")) await table.wakeFirsts();
+    const now = group.machineTimeNow();
+    const late = isFirst || (readyMs ?? 0) > BACKLOG_MS ? await table.signals() : [];
+    this.#signals = new Map(
+      late.map(({ workflowId, ageMs, lastId }) => [workflowId, { since: now - ageMs, lastId }]),
+    );
     this.#checkedUntil = scheduler.now() + CHECK_MS;
     return true;
   }
@@ -218,7 +265,8 @@ class TermDrain {
     const taken = [...this.#taken.keys()];
     const takenBytes = taken.reduce((sum, { bytes }) => sum + bytes, 0);
     const bytesMax = Math.ceil(inFlightBytesMax * TAKEN_BYTES_SHARE) - takenBytes;
-    if (taken.length >= TAKEN_ROWS_MAX || bytesMax <= 0) return byKey;
+    const hasSuspect = taken.some(({ interruptions }) => interruptions >= ALONE_AFTER);
+    if (hasSuspect || taken.length >= TAKEN_ROWS_MAX || bytesMax <= 0) return byKey;
     const [machineTime, limitBytes] = [group.machineTimeNow(), bodyBytesMax(payloadBytesMax)];
     const exceptIds = taken.map(({ id }) => id);
     const rows = await table.take({
@@ -257,6 +305,10 @@ class TermDrain {
         continue;
       }
       try {
+        if (row.interruptions >= FAILURES_MAX)
+          throw new NonRetryableError(
+            `${row.interruptions} leaders have stopped at this row; its schema may crash the process`,
+          );
         await makeCall(row, call, this.#parts);
         this.#outcomes.push({ row, setback: null });
       } catch (error) {
@@ -306,11 +358,11 @@ class TermDrain {
         this.#deployed.has(needs) ? { key } : { key, needs },
       );
     }
-    return this.#reported(
-      row,
-      this.#described(error),
-      retryable || PASSING.includes(code) ? { key } : {},
-    );
+    const mayPass =
+      error instanceof RaftworkError
+        ? retryable || PASSING.includes(code)
+        : row.tries < FAILURES_MAX;
+    return this.#reported(row, this.#described(error), mayPass ? { key } : {});
   }
 
   #described(error: unknown): RowError {

@@ -10,6 +10,8 @@ import { type Database, DURABLY } from "./database.ts";
 
 /** Rows that the leader takes at a time. At most half as many stop waiting meanwhile, so that new rows keep their share. */
 export const BATCH_ROWS = 500;
+/** A row with this many interruptions may be their cause, so it ends its batch. */
+export const ALONE_AFTER = 3;
 /** Rows of one order key that stop waiting at a time. They are delivered one by one. */
 const NEXT_ROWS = 100;
 /** Rows that one statement of an operator changes. */
@@ -20,20 +22,22 @@ const PROBE = `select pg_relation_size(conrelid) > 0 as "isUsed",
     (select bool_and(has_table_privilege(conrelid, one)) from unnest(array['select', 'update', 'delete']) one) as "isAllowed"
   from pg_constraint where conrelid = to_regclass('raftwork.inbox') and conname = 'raftwork_inbox_v1'`;
 const AGE_MS = "(extract(epoch from statement_timestamp() - created_at) * 1000)::float8";
+const OLDEST_MS = AGE_MS.replace("created_at", "min(created_at)");
 /** The last condition fails for a row that a later leader takes while this statement runs. */
-const TAKE = `with next as (select id, term, case when bytes > $5 then 0 else bytes end as bytes from raftwork.inbox
+const TAKE = `with next as (select id, term, case when interruptions + 1 >= ${ALONE_AFTER} then $4::bigint when bytes > $5 then 0 else bytes end as bytes from raftwork.inbox
     where status = 'ready' and id not in (select unnest($3::bigint[])) and $1 = (select term from raftwork.cluster limit 1)
     order by id + 0 limit ${BATCH_ROWS})
-  update raftwork.inbox set term = $1, taken_at = coalesce(taken_at, $2), order_key = null
+  update raftwork.inbox set term = $1, taken_at = coalesce(taken_at, $2), order_key = null,
+    interruptions = interruptions + (taken_at is not null and term <> $1)::integer
   where id = any(array(select id from (select id, sum(bytes) over (order by id) - bytes as before from next) sums where before < $4))
     and status not in ('waiting', 'refused') and (term <= $1 or term = any(array(select distinct term from next))) and (select ${DURABLY}) <> ''
   returning id::float8, left(workflow_id, 2000) as "workflowId", case when bytes <= $5 then body end as body, bytes,
-    request_id as "requestId", ${AGE_MS} as "ageMs"`;
+    tries, interruptions, request_id as "requestId", ${AGE_MS} as "ageMs"`;
 const OF_KEY = "from raftwork.inbox where order_key = key order by id + 0";
 const FIRST_WAITING = `select key, id::float8 from unnest($1::text[]) key, lateral (select id ${OF_KEY} limit 1) first`;
 const DELETE = `delete from raftwork.inbox where id = any($1::bigint[]) and (select ${DURABLY}) <> ''`;
 /** The delay doubles from a quarter of a second to half a minute. */
-const PUT_BACK = `update raftwork.inbox set taken_at = null, request_id = gen_random_uuid(),
+const PUT_BACK = `update raftwork.inbox set taken_at = null, interruptions = 0, request_id = gen_random_uuid(),
     (status, error, tries, order_key, needs, retry_at) = (
       select case when one.key is null then 'refused' else 'waiting' end, one.error::json, tries + (one.error is not null)::integer, one.key, one.needs,
         case when one.key || one.error is not null and one.needs is null then now() + 2 ^ least(tries, 7) * interval '250 milliseconds' end
@@ -48,13 +52,17 @@ const WAKE = `${MAKE_READY} where status = 'waiting' and id = any(array(
     select id from unnest($2::text[]) key, lateral (select id ${OF_KEY} limit ${NEXT_ROWS}) next where (select error is null ${OF_KEY} limit 1)))`;
 const WAKE_FIRSTS = `${MAKE_READY} where status = 'waiting' and id = any(array(
     select min(id) from raftwork.inbox where order_key is not null group by order_key having min(id) = min(id) filter (where error is null)))`;
-const OVERVIEW = `select min(taken_at)::float8 as "takenAt", count(*) > 0 as "hasReady",
+const OVERVIEW = `select min(taken_at)::float8 as "takenAt", ${OLDEST_MS} as "readyMs",
     (select min(order_key) is not null from raftwork.inbox) as "hasWaiting" from raftwork.inbox where status = 'ready'`;
+/** A long body is not read. A workflow id is left out if one of its rows waits after an error, which a timer may have to end. */
+const SIGNALS = `select left(workflow_id, 2000) as "workflowId", max(id)::float8 as "lastId", ${OLDEST_MS} as "ageMs" from raftwork.inbox
+  where status <> 'refused' and (order_key is not null or bytes > 2000 or strpos(body::text, '"signal"') > 0)
+  group by 1 having bool_and(status = 'ready' or error is null) order by 2 limit 100000`;
 
 const STATUS = "case status when 'refused' then 'refused' else 'waiting' end";
 const MATCHING = `($1::bigint[] is null or id = any($1)) and ($2::text is null or ${STATUS} = $2) and id <= $3`;
 const COUNTS = `select ${STATUS} as status, count(*)::float8 as rows, max(id)::float8 as "lastId",
-  round(${AGE_MS.replace("created_at", "min(created_at)")}) as "oldestAgeMs" from raftwork.inbox group by 1`;
+  round(${OLDEST_MS}) as "oldestAgeMs" from raftwork.inbox group by 1`;
 const LIST = `select id::float8, ${STATUS} as status, left(workflow_id, 2000) as "workflowId", left(body::text, 1000) as body,
     bytes as "bodyBytes", round(extract(epoch from created_at) * 1000)::float8 as "createdAt", tries, error
   from (select * from raftwork.inbox where ${MATCHING} and id > $4 order by id limit $5) page order by 1`;
@@ -72,6 +80,9 @@ export interface TakenRow {
   /** Null if it is too large. */
   readonly body: string | null;
   readonly bytes: number;
+  readonly tries: number;
+  /** Number of terms in a row that have taken it and ended without its outcome. */
+  readonly interruptions: number;
   /** A UUID. */
   readonly requestId: string;
   readonly ageMs: number;
@@ -87,6 +98,11 @@ export interface Setback {
   readonly needs?: string | undefined;
 }
 
+/** The rows of one workflow id that may be signals. */
+interface Signals extends Pick<TakenRow, "workflowId" | "ageMs"> {
+  readonly lastId: number;
+}
+
 interface TakeRequest {
   readonly term: number;
   readonly machineTime: number;
@@ -99,7 +115,8 @@ interface TakeRequest {
 interface Overview {
   /** The earliest machine time at which a row was taken that is neither deleted nor put back. */
   readonly takenAt: number | null;
-  readonly hasReady: boolean;
+  /** Age of the oldest ready row. */
+  readonly readyMs: number | null;
   readonly hasWaiting: boolean;
 }
 
@@ -118,6 +135,7 @@ create table if not exists ${schema}.inbox (
   request_id uuid not null default gen_random_uuid(),
   term bigint not null default 0,
   taken_at bigint,
+  interruptions integer not null default 0,
   order_key text collate "C",
   needs text collate "C",
   retry_at timestamptz
@@ -154,6 +172,16 @@ export class InboxTable implements InboxAdmin {
 
   async overview(): Promise<Overview> {
     return (await this.#query<Overview>(OVERVIEW))[0] as Overview;
+  }
+
+  /** Returns the signals that only wait for their turn. Reads all rows. */
+  signals(): Promise<Signals[]> {
+    return this.#query(SIGNALS);
+  }
+
+  /** Ends all delays between tries. */
+  async wakeDelayed(): Promise<void> {
+    await this.#query(`${MAKE_READY} where retry_at is not null`);
   }
 
   /** Marks the first ready rows as taken, and returns them in order. Returns none if the term is over. */

@@ -33,6 +33,7 @@ import { type ByteSize, bytesOf } from "../util/byte-text.ts";
 import { silentLogger } from "../util/logger.ts";
 import { isThenable } from "../util/thenable.ts";
 import { activeTracing } from "../workflow/execution/tracing.ts";
+import { checkKeys } from "./postgres-log.ts";
 import { checkSchema, quoted } from "./schema.ts";
 
 /** Options of `inbox`. */
@@ -110,9 +111,8 @@ const UNKNOWN = { input: undefined, queue: { name: "" } };
  */
 export function inbox(options?: InboxOptions): Inbox {
   const known = ["schema", "interceptors", "payloadBytesMax"];
-  const { payloadBytesMax = PAYLOAD_BYTES_MAX, ...given } = optionsObject("inbox", options, {
-    known,
-  });
+  checkKeys("inbox", options ?? {}, known);
+  const { payloadBytesMax = PAYLOAD_BYTES_MAX, ...given } = options ?? {};
   const limitBytes = bytesOf(payloadBytesMax);
   if (!Number.isSafeInteger(limitBytes) || limitBytes < 1) {
     refuse(
@@ -153,9 +153,10 @@ export function inbox(options?: InboxOptions): Inbox {
 
 function inserter(tx: InboxTransaction, schema: string): (rows: readonly Row[]) => Promise<void> {
   const expected =
-    "an object with query(text, values), or a tag that executes its statement, such as (...a) => tx.execute(sql(...a))";
-  if (typeof tx !== "function" && typeof tx?.query !== "function")
-    refuse("inbox: tx", expected, describeValue(tx));
+    "an object with query(text, values), or a tag that executes its statement and returns the result; docs/guide/inbox.md in the package has one for each library";
+  // Knex's transactions, and the tags of Drizzle and Kysely, are functions that only build statements.
+  if (typeof tx === "function" ? "raw" in tx : typeof tx?.query !== "function")
+    refuse("inbox: tx", expected, `another value of type ${typeof tx}`);
   const parts = [
     `insert into ${quoted(schema)}.inbox (workflow_id, body) select nullif(split_part(line, chr(9), 1), ''), split_part(line, chr(9), 2)::json from unnest(string_to_array(`,
     "::text, chr(10))) with ordinality as given(line, place) order by place",
@@ -168,7 +169,10 @@ function inserter(tx: InboxTransaction, schema: string): (rows: readonly Row[]) 
         : tx.query(parts.join("$1"), [lines]);
     // A tag that only builds a statement would lose the rows without an error.
     if (!isThenable(result)) refuse("inbox: tx", expected, "one that returns no promise");
-    await result;
+    const answer = await result;
+    const isBuilder = ["execute", "getSQL"].some((method) => method in Object(answer));
+    if (typeof tx === "function" && (answer === undefined || isBuilder))
+      refuse("inbox: tx", expected, "one that returns no result");
   };
 }
 

@@ -79,13 +79,18 @@ export function postgresLog(options: PostgresLogOptions): ExternalLog {
   });
 }
 
-function checkSettings(options: PostgresLogOptions): PostgresSettings {
+/** Refuses unknown keys without quoting a value. @throws {InvalidArgumentError} */
+export function checkKeys(field: string, options: unknown, known: readonly string[]): void {
   if (typeof options !== "object" || options === null) {
-    refuse("postgresLog", "an object such as { url }", `a value of type ${typeof options}`);
+    refuse(field, `an object such as { ${known[0]} }`, `a value of type ${typeof options}`);
   }
   const present = Object.entries(options).filter(([, value]) => value !== undefined);
   const hidden = Object.fromEntries(present.map(([key]) => [key, "…"]));
-  optionsObject("postgresLog", hidden, { known: KNOWN });
+  optionsObject(field, hidden, { known });
+}
+
+function checkSettings(options: PostgresLogOptions): PostgresSettings {
+  checkKeys("postgresLog", options, KNOWN);
   const { lease = "2s", snapshotAfterBytes: size = "32MiB" } = options;
   const url = typeof options.url === "string" ? options.url.trim() : "";
   if (!URL_FORM.test(url)) {

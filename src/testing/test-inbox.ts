@@ -39,7 +39,7 @@ export class TestInbox {
     this.#table = table;
   }
 
-  /** Creates the table if there is a database. @throws {InvalidArgumentError} */
+  /** Creates or empties the table if there is a database. @throws {InvalidArgumentError} */
   static async open(
     runtime: TestRuntime | TestCluster,
     options?: TestInboxOptions,
@@ -53,8 +53,11 @@ export class TestInbox {
       refuse("TestInbox.open.database", "an object with query(text)", database);
     const schema = quoted(checkSchema("TestInbox.open.schema", name));
     const { inboxSql } = await import("../postgres/inbox-table.ts");
-    const statements = `create schema if not exists ${schema};${inboxSql(schema)}`.split(";");
-    for (const statement of statements.slice(0, -1)) await database?.query(statement);
+    const statements =
+      `create schema if not exists ${schema};${inboxSql(schema)}delete from ${schema}.inbox`.split(
+        ";",
+      );
+    for (const statement of statements) await database?.query(statement);
     return new TestInbox(runtime.withoutInterceptors(), database, `${schema}.inbox`);
   }
 

@@ -249,6 +249,10 @@ export class WorkflowGroup {
     return this.#backgroundJobs.retention;
   }
 
+  get timers(): WorkflowEngine["dispatcher"]["timers"] {
+    return this.#engine.dispatcher.timers;
+  }
+
   /** Handles messages from other nodes about steps. */
   readonly steps: StepEndpoint = {
     assigned: async (payload) => {

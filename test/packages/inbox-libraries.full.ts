@@ -1,5 +1,5 @@
 /**
- * Goal: the inbox follows the commit and the rollback of each library that the guide names, with a user who may only insert. Method: the
+ * Goal: the inbox follows the commit and the rollback of common libraries, with a user who may only insert. Method: the
  * packed package is installed next to the libraries, and a typed program uses them on a real server.
  */
 import { join } from "node:path";
@@ -15,15 +15,19 @@ const TEXT = "it's $1 ? \\ \0 é";
 const PROGRAM = `
 import { sql as drizzleSql } from "drizzle-orm";
 import { drizzle } from "drizzle-orm/node-postgres";
+import knex from "knex";
 import { Kysely, PostgresDialect, sql } from "kysely";
 import { Pool } from "pg";
 import postgres from "postgres";
 import { type InboxTransaction, inbox } from "raftwork/postgres";
+import { Sequelize } from "sequelize";
 import { DataSource } from "typeorm";
 
 const url = process.argv[2];
 const pool = new Pool({ connectionString: url });
 const source = await new DataSource({ type: "postgres", url }).initialize();
+const builder = knex({ client: "pg", connection: url });
+const sequelize = new Sequelize(url);
 const tagged = postgres(url);
 const kysely = new Kysely({ dialect: new PostgresDialect({ pool }) });
 const libraries: Record<string, (use: (tx: InboxTransaction) => Promise<void>) => Promise<unknown>> = {
@@ -35,6 +39,8 @@ const libraries: Record<string, (use: (tx: InboxTransaction) => Promise<void>) =
   },
   drizzle: (use) => drizzle(pool).transaction((tx) => use((...a) => tx.execute(drizzleSql(...a)))),
   kysely: (use) => kysely.transaction().execute((tx) => use((...a) => sql(...a).execute(tx))),
+  knex: (use) => builder.transaction((tx) => use((text, ...a) => tx.raw(text.join("?"), a))),
+  sequelize: (use) => sequelize.transaction((transaction) => use({ query: (text, bind) => sequelize.query(text, { bind, transaction }) })),
   typeorm: (use) => source.transaction(use),
   postgres: (use) => tagged.begin(use),
 };
@@ -48,7 +54,7 @@ for (const [name, transaction] of Object.entries(libraries)) {
     if (error.message !== "undo") throw error;
   });
 }
-await Promise.all([pool.end(), source.destroy(), tagged.end()]);
+await Promise.all([pool.end(), source.destroy(), tagged.end(), builder.destroy(), sequelize.close()]);
 `;
 const echo = defineWorkflow({ name: "echo", version: 1 }, async (ctx) => ctx.waitForSignal("say"));
 
@@ -58,6 +64,8 @@ test("each library starts and signals a run only if it commits", async () => {
     "@types/pg@8.23.1",
     "pg@8.23.1",
     "drizzle-orm@0.45.4",
+    "knex@3.3.0",
+    "sequelize@6.37.8",
     "kysely@0.29.10",
     "postgres@4.4.0",
     "typeorm@1.1.4",
@@ -92,6 +100,15 @@ test("each library starts and signals a run only if it commits", async () => {
     .poll(() => query(server.url(), "select * from raftwork.inbox"), EVENTUALLY)
     .toEqual([]);
   const ids = (await runtime.listRuns()).runs.map(({ workflowId }) => workflowId);
-  expect(ids.toSorted()).toEqual(["drizzle", "kysely", "pg", "postgres", "psql", "typeorm"]);
+  expect(ids.toSorted()).toEqual([
+    "drizzle",
+    "knex",
+    "kysely",
+    "pg",
+    "postgres",
+    "psql",
+    "sequelize",
+    "typeorm",
+  ]);
   for (const id of ids) expect(await runtime.getRun(id).waitForCompletion()).toBe(TEXT);
 }, 900_000);

@@ -78,7 +78,7 @@ test("agents use the SDK's types, and load none of its code", async () => {
 });
 
 test("importing raftwork/postgres and using the inbox loads neither pg nor LevelDB", async () => {
-  const use = '({ inbox }) => inbox().startWorkflow(async () => {}, "ship")';
+  const use = '({ inbox }) => inbox().startWorkflow(async () => [], "ship")';
   const loaded = await packagesWith("postgres.js", use);
   expect(loaded.filter((name) => /^pg|level|grpc/.test(name))).toEqual([]);
 });

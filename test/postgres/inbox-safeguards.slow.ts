@@ -2,6 +2,8 @@
 // server. test/simulation/mutants/inbox.ts removes them one by one.
 import { randomUUID } from "node:crypto";
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
+import { z } from "zod";
+import { defineWorkflow } from "../../src/index.ts";
 import { LEVELS } from "../../src/model/base/levels.ts";
 import { InboxTable, inboxSql } from "../../src/postgres/inbox-table.ts";
 import { connect, stopServer } from "../support/postgres-nodes.ts";
@@ -279,6 +281,107 @@ describe("the run that a later row has started gets no signal", () => {
     await world.expectDelivered();
   });
 });
+
+describe("a signal that is committed before a timeout", () => {
+  const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) => {
+    return (await ctx.waitForSignal("item", { timeout: "1h" })) ?? "unpaid";
+  });
+
+  test.each([
+    { during: "no node runs", hasWeb: false },
+    { during: "only a node without the workflow runs", hasWeb: true },
+  ])("comes first although $during until after it", async ({ hasWeb }) => {
+    const world = await InboxWorld.open({ workflows: [order] });
+    await world.call((node) =>
+      node.startWorkflows(order, [{ workflowId: "a" }, { workflowId: "b" }]),
+    );
+    await world.run(100);
+    world.cluster.kill("n1");
+    if (hasWeb) await world.start("n2", []);
+    await world.insert("a", { signal: { name: "other" } });
+    await world.insert("a", BODIES.signal("paid"));
+    await world.run(hasWeb ? 12_000 : 0);
+    await world.skip(7_200_000);
+    await world.nodes.query(
+      "update raftwork.inbox set created_at = created_at - interval '2 hours'",
+    );
+    await world.start("n3", [order]);
+    await world.run(2000);
+    const results = (node) =>
+      Promise.all(["a", "b"].map((id) => node.getRun(id).waitForCompletion({ timeout: 100 })));
+    expect(await world.call(results)).toEqual(["paid", "unpaid"]);
+  });
+
+  test.each(["a row that waits", "a locked table"])("does not stop it behind %s", async (cause) => {
+    const world = await InboxWorld.open({ workflows: [order] });
+    await world.call((node) => node.startWorkflow(order, null, { workflowId: "a" }));
+    await world.write("a", ["signalWithStart", "signal"], "late");
+    await world.untilLeft(NO_CODE, "a waiting");
+    if (cause === "a locked table") world.fail("reading the marks");
+    await world.replaceLeader("n2", [order]);
+    await world.run(100);
+    await world.skip(7_200_000);
+    expect(await world.call((node) => node.getRun("a").waitForCompletion({ timeout: 100 }))).toBe(
+      "unpaid",
+    );
+  });
+});
+
+describe("a row whose schema", () => {
+  const checkedBy = (check) =>
+    defineWorkflow({ name: "list", version: 1, input: z.string().refine(check) }, async (ctx) =>
+      ctx.waitForSignal("end"),
+    );
+
+  test("throws for a moment is delivered", async () => {
+    let isDown = true;
+    const lookUp = () => {
+      if (isDown) throw new Error("down");
+      return true;
+    };
+    const world = await InboxWorld.open({ workflows: [checkedBy(lookUp)] });
+    await world.write("a", ["start"]);
+    await world.untilLeft("a waiting Error");
+    isDown = false;
+    await world.expectDelivered();
+  });
+
+  test("kills every leader is refused, and its neighbours are not", async () => {
+    let hasCrashed = false;
+    const fragile = checkedBy((input) => !(hasCrashed ||= input === "fatal"));
+    const world = new InboxWorld();
+    world.addRule(() => (hasCrashed ? new Promise(() => {}) : undefined));
+    await world.start("n1", [fragile]);
+    await world.write("a", ["start"]);
+    await world.insert("b", BODIES.start("fatal"));
+    await world.write("c", ["start"]);
+    for (const crash of range(6)) {
+      await world.until("the leader has crashed", () => hasCrashed);
+      world.cluster.kill(world.nodes.living[0]);
+      hasCrashed = false;
+      await world.start(`n${1 + (crash % 5)}`, [fragile]);
+    }
+    await world.expectDelivered("b refused ERR_NON_RETRYABLE");
+  });
+});
+
+test.each([
+  { cleanUp: "a minute", ms: 60_000, runNumber: 2 },
+  { cleanUp: "an hour", ms: 3_600_000, runNumber: 1 },
+])(
+  "a start with a signal goes to run $runNumber if a clean-up takes $cleanUp",
+  async ({ ms, runNumber }) => {
+    const world = await InboxWorld.open();
+    const end = await world.endingRun("a");
+    await world.write("a", ["signalWithStart"], "untidy");
+    await world.run(300);
+    await world.skip(ms);
+    await world.run(1000);
+    await end();
+    await world.expectDelivered();
+    expect(await world.call((node) => node.getRun("a").describe())).toMatchObject({ runNumber });
+  },
+);
 
 test("a take leaves a row to a later leader that takes it while the statement runs", async () => {
   const [former, next] = [await connect(), await connect()];

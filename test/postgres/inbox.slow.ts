@@ -130,7 +130,13 @@ describe("a committed row", () => {
       workflowId: "a",
       signal: { name: "add", payload: 2 },
     });
-    await insert(null, { workflow: "double", workflowId: "b", input: 3 });
+    await insert(null, {
+      workflow: "double",
+      workflowId: "b",
+      input: 3,
+      queueKey: null,
+      signal: null,
+    });
     await jobs.signal(pool, "b", "add", "four");
     await jobs.signal(pool, "b", "add", 4);
     await expectLeft("b refused ERR_VALIDATION_FAILED");
@@ -289,6 +295,8 @@ test("a node whose user may not read the inbox says so, and delivers after the g
 test("a test runtime gets the rows that a test has committed", async () => {
   const { pool, schema, jobs, insert } = deployment();
   await using runtime = await TestRuntime.open({ workflows: [collect] });
+  await TestInbox.open(runtime, { database: pool, schema });
+  await jobs.startWorkflow(pool, "left by an earlier test");
   const rows = await TestInbox.open(runtime, { database: pool, schema });
   await jobs.startWorkflow(pool, collect, 1, { workflowId: "list" });
   const tx = await pool.connect();

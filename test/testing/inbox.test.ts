@@ -56,6 +56,26 @@ test.each([
   { name: "is left out", tx: order },
   { name: "has a query that is no function, as in Drizzle", tx: { query: {} } },
   { name: "builds a statement without executing it", tx: (...parts) => ({ parts }) },
+  { name: "resolves with a builder", tx: async () => ({ execute: () => {} }) },
+  { name: "does not return its result", tx: async () => {} },
+  { name: "is a builder itself, as in Knex", tx: Object.assign(async () => [], { raw: () => {} }) },
 ])("a transaction that $name is refused", async ({ tx }) => {
   await expect(jobs.startWorkflow(tx, order, 1)).rejects.toMatchObject({ field: "inbox: tx" });
+});
+
+test("no error shows a URL that is passed by mistake", async () => {
+  const url = "postgres://user:secret@localhost/shop";
+  for (const call of [
+    () => inbox(url),
+    () => inbox({ url }),
+    () => jobs.signal(url, "a", "paid"),
+  ]) {
+    const error = await Promise.resolve()
+      .then(call)
+      .catch((thrown) => thrown);
+    expect(error).toMatchObject({
+      code: "ERR_INVALID_ARGUMENT",
+      message: expect.not.stringContaining("secret"),
+    });
+  }
 });

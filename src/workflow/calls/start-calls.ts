@@ -4,13 +4,15 @@
  * A start may find that the run with its workflow id is about to end, and so might never handle the start's signal or update. The state
  * machine then answers `closing` and changes nothing; the start is repeated after that run's end, and creates the next run. If the end
  * does not come in time, the last attempt is made without `awaitsEnd`, and so goes to the ending run. A clean-up may last for weeks,
- * so that time counts from its beginning.
+ * so that time counts from its beginning. A start from the inbox, which is bound to a term, can be tried again later. So it fails instead,
+ * unless the clean-up is older than the longest `callTimeout`.
  */
 import type { CallBounds, StartAnswer, StartRequest } from "../../api/service.ts";
-import { WaitTimeoutError, WorkflowNotFoundError } from "../../errors/index.ts";
+import { RunEndedError, WaitTimeoutError, WorkflowNotFoundError } from "../../errors/index.ts";
 import type { CommandResult } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
 import { LEVELS } from "../../model/base/levels.ts";
+import { DEDUPE_WINDOW_MS } from "../../model/base/limits.ts";
 import { REPLAY_RULES, rulesAt } from "../../model/base/replay-rules.ts";
 import { encodeCommand, type RunStart } from "../../model/commands/command.ts";
 import { COMMAND_LEVEL } from "../../model/commands/command-levels.ts";
@@ -162,7 +164,8 @@ async function startOrJoin(
     const run = { workflowId: result.workflowId ?? start.workflowId, runNumber: result.runNumber };
     const reserveMs = request.awaitsEnd ? Math.min(LAST_ATTEMPT_MS, bounds.timeoutMs / 2) : 0;
     const isOwn = request.awaitsEnd && isWithin(bounds.caller, run, parts);
-    const wait = { ...left(reserveMs), cleanUpMs: bounds.timeoutMs - reserveMs };
+    const cleanUpMs = bounds.term === undefined ? bounds.timeoutMs - reserveMs : DEDUPE_WINDOW_MS;
+    const wait = { ...left(reserveMs), cleanUpMs };
     if (!isOwn && (await waitForEnd(context, run, request, wait))) continue;
     if (!request.awaitsEnd) return result;
     request = { ...start, awaitsEnd: false };
@@ -238,6 +241,8 @@ async function waitForEnd(
     found = await Promise.race([end, checked]);
     delayMs = Math.min(CHECK_MS_MIN + (scheduler.now() - from) / 4, CHECK_MS_MAX);
   }
+  if (found === "late" && bounds.term !== undefined && !isOverdue())
+    throw new RunEndedError({ ...run, call: "start", status: "about to end", retryable: true });
   if (found === "late" && start.awaitsEnd === true) logger.warn({ ...run }, NOT_ENDED);
   return found === "ended";
 }

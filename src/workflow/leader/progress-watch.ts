@@ -203,6 +203,7 @@ export class ProgressWatch {
     }
     const now = this.#options.log.machineTimeNow();
     for (const run of gate.isClusterHeld ? [] : runs) {
+      if (this.#dispatcher.timers.isDeferred(run)) continue;
       for (const { key, deadline, attempt, place } of run.pendingOperations()) {
         if (
           deadline === null ||

@@ -9,6 +9,7 @@
  */
 
 import type { ActiveRun, PendingOperation } from "../../machine/effects.ts";
+import { TIMEOUT_KEY } from "../../model/commands/command.ts";
 import { invariant } from "../../util/assert.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
@@ -31,6 +32,9 @@ const RETRY_MS = 1;
 /** Maximum number of timers that fire in one macrotask, or wait for their commit. More would fill the log's capacity, which calls need too. */
 const FIRING_MAX = 256;
 
+/** Interval at which deferred timers are checked, in ms. It grows with their number, so that the load does not. */
+const [DEFERRED_MS, DEFERRED_MS_PER_RUN] = [10, 0.01];
+
 /** The log clock is checked again after this share of the remaining time. */
 const CHECK_SHARE = 1 / 16;
 /** Minimum interval between checks of the log clock, in ms. */
@@ -38,9 +42,13 @@ const CHECK_INTERVAL_MIN_MS = 10_000;
 
 /** Keeps the alarm set for the earliest deadline, and reports the timers that are due. */
 export class DueTimers {
+  /** Returns true while a signal that was sent before a deadline may still be on its way to the run. Set by the inbox. */
+  awaitsSignal: ((run: ActiveRun, deadline: number) => boolean) | null = null;
+  /** The due timers of such runs, in order. */
+  readonly #deferred = new Map<ActiveRun, [Timer, ...Timer[]]>();
   readonly #options: DueTimersOptions;
   readonly #timers: TimerHeap;
-  /** The delays of timers whose TimerFired was refused. */
+  /** The delays of timers whose TimerFired was refused, and of the deferred ones. */
   readonly #pauses = new Set<TimerHandle>();
   #isArmed = false;
   #alarm: TimerHandle | null = null;
@@ -67,6 +75,7 @@ export class DueTimers {
     this.#timers.clear();
     for (const pause of this.#pauses) this.#options.scheduler.clearTimeout(pause);
     this.#pauses.clear();
+    this.#deferred.clear();
     this.#clearAlarm();
   }
 
@@ -84,7 +93,8 @@ export class DueTimers {
         // Apply ignores a timer that fired before its deadline in machine time. Such a timer is still live, and only then is it added
         // again.
         if (outcome.type === "committed") this.addAgain(timer);
-        else if (outcome.type === "refused") this.#addAfterPause(timer);
+        else if (outcome.type === "refused")
+          this.#afterPause(REFUSAL_PAUSE_MS, () => this.addAgain(timer));
         if (this.#firing === FIRING_MAX) this.#armFirst();
         this.#firing -= 1;
       },
@@ -109,13 +119,42 @@ export class DueTimers {
     if (this.#isArmed) this.#timers.removed();
   }
 
-  #addAfterPause(timer: Timer): void {
+  isDeferred(run: ActiveRun): boolean {
+    return this.#deferred.has(run);
+  }
+
+  #afterPause(pauseMs: number, then: () => void): void {
     if (!this.#isArmed) return;
     const pause = this.#options.scheduler.setTimeout(() => {
       this.#pauses.delete(pause);
-      this.addAgain(timer);
-    }, REFUSAL_PAUSE_MS);
+      then();
+    }, pauseMs);
     this.#pauses.add(pause);
+  }
+
+  /** No signal can prevent a retry or the run's timeout, so those are never deferred. */
+  #maybeDefer(timer: Timer): boolean {
+    const { run, operation } = timer;
+    if (this.awaitsSignal === null || operation.attempt > 0 || operation.key === TIMEOUT_KEY)
+      return false;
+    if (this.#deferred.get(run)?.push(timer)) return true;
+    if (!this.awaitsSignal(run, operation.deadline)) return false;
+    if (this.#deferred.size === 0) this.#checkDeferredLater();
+    this.#deferred.set(run, [timer]);
+    return true;
+  }
+
+  #checkDeferredLater(): void {
+    this.#afterPause(DEFERRED_MS + this.#deferred.size * DEFERRED_MS_PER_RUN, () => {
+      for (const [run, timers] of this.#deferred) {
+        const [first] = timers;
+        if (this.#options.isLive(first) && this.awaitsSignal?.(run, first.operation.deadline))
+          continue;
+        this.#deferred.delete(run);
+        for (const timer of timers) this.addAgain(timer);
+      }
+      if (this.#deferred.size > 0) this.#checkDeferredLater();
+    });
   }
 
   #armFirst(): void {
@@ -154,7 +193,7 @@ export class DueTimers {
       if (first === undefined || this.#firing === FIRING_MAX) return;
       if (first > now) break;
       const timer = this.#timers.pop();
-      if (timer === undefined) continue;
+      if (timer === undefined || this.#maybeDefer(timer)) continue;
       this.#options.times?.lateness.add(now - timer.operation.deadline);
       this.#options.due(timer);
     }

@@ -158,6 +158,18 @@ export const INBOX_MUTANTS: readonly Mutant[] = [
     replacement: "if (false)",
     test: named("by the late %s of a former leader with a stricter schema"),
   }),
+  mutant("inbox: timers first", "an order that was paid during an outage times out", {
+    file: DRAIN,
+    original: "isFirst || (readyMs ?? 0) > BACKLOG_MS",
+    replacement: "false",
+    test: named("comes first although $during until after it"),
+  }),
+  mutant("inbox: interruptions not counted", "one row crashes every leader", {
+    file: TABLE,
+    original: "taken_at is not null and term <> $1",
+    replacement: "false",
+    test: named("kills every leader is refused, and its neighbours are not"),
+  }),
   mutant("inbox: next row not woken", "each row waits for a minute", {
     file: DRAIN,
     original: "this.#settledKeys.add(",
