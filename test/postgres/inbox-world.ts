@@ -259,6 +259,9 @@ export class InboxWorld {
     const start = () =>
       this.call((node) => node.forRequest(requestId, "probe").startWorkflow(list));
     await start();
+    // The leader must read the marks again, although some of its statements may fail.
+    await this.skip(SCAN_MS);
+    await this.run(1000);
     await this.outlastRequestIds();
     expect((await start()).started).toBe(false);
   }

@@ -10,7 +10,7 @@ const named = (name: string) => ({ file: "test/postgres/inbox-safeguards", name 
 export const INBOX_MUTANTS: readonly Mutant[] = [
   mutant("inbox: no request id", "the next leader repeats a start", {
     file: CALL,
-    original: "requestId: requestIdOf(row), ",
+    original: "requestId: requestIdOf(row),",
     replacement: "",
     test: named("if the delete hangs for longer than request ids live, and the leader dies"),
   }),
