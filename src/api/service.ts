@@ -261,7 +261,7 @@ export interface DescribedQueue {
 export interface ListAnswer {
   readonly runs: readonly RunSummary[];
   readonly nextCursor: string | null;
-  /** Machine time of the state that was read, in ms. */
+  /** Machine time when the search started, in ms. Runs that start during the search may be missing. */
   readonly machineTime: number;
 }
 

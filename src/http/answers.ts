@@ -203,7 +203,7 @@ export interface RunsAnswer {
   readonly nextCursor: string | null;
   /** Counts of all runs, regardless of the filter. */
   readonly counts: { readonly running: number; readonly needsLook: number };
-  /** Time of the last entry in the state that was listed. A run that is missing because it is newer started after it. */
+  /** Time of the last entry when the search started. A run that is missing because it is newer did not start before it. */
   readonly listedAt: number;
   readonly leaderNodeId: string | null;
 }

@@ -346,13 +346,13 @@ export class RunReader {
   async list(request: RunQuery, isOver: () => boolean): Promise<ListAnswer> {
     const needsAttention = this.#needsAttention();
     const needed = request.needsLook === true ? needsAttention : null;
+    const { machineTime } = this.#options.applyLoop.machine;
     const listing = listRuns(request, this.#listingSource(needed, request));
     const { runs, nextCursor } = await this.#runSearch(listing, {
       conditions: request,
       needsAttention: needed,
       isOver,
     });
-    const { machineTime } = this.#options.applyLoop.machine;
     return {
       runs: runs.map((run) => this.summaryOf(run, needsAttention)),
       nextCursor,
