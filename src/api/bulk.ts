@@ -132,20 +132,23 @@ async function* runsOf(
 ): AsyncGenerator<{ readonly run: WorkflowRun; readonly summary: RunSummary }, void, undefined> {
   const { statuses } = query;
   const includesContinued = statuses?.includes("continuedAsNew") ?? true;
-  const isRunning = statuses?.includes("running") ?? false;
+  const isRunning = statuses?.includes("running") ?? true;
   const listedStatuses: RunQuery["statuses"] =
     isRunning && !includesContinued ? [...(statuses ?? []), CONTINUED] : statuses;
   let cursor: string | null = null;
   let firstPageTime: number | null = null;
+  const isMissed = missedSuccessors(async (id, startedFrom) => {
+    const own = { ...query, statuses: listedStatuses, workflowId: { id }, startedFrom };
+    return (await list(own)).runs;
+  });
   do {
     const page: ListAnswer = await list({ ...query, statuses: listedStatuses, cursor });
     firstPageTime ??= page.machineTime;
     for (const summary of page.runs) {
+      const isFollowed = isRunning && (await isMissed(summary, firstPageTime));
       if (abortSignal?.aborted === true) return;
       if (isBuiltIn(summary.workflowName) && query.workflowName === null) continue;
-      const { status, closedAt } = summary;
-      // The run was open when the first page was read, so its successor sorts before that page.
-      const isFollowed = status === CONTINUED && (closedAt ?? 0) > firstPageTime;
+      const { status } = summary;
       if (status === CONTINUED && !isFollowed && !includesContinued) continue;
       const { workflowId, runNumber, workflowName: name, workflowVersion: version } = summary;
       const follow = status === "running" || isFollowed;
@@ -154,6 +157,27 @@ async function* runsOf(
     }
     cursor = page.nextCursor;
   } while (cursor !== null);
+}
+
+type Listed = Pick<RunSummary, "workflowId" | "runNumber" | "status" | "startedAt" | "closedAt">;
+
+/**
+ * Returns a test for each run of a listing, in order: true if it has continued as new too late for its successor to be listed. `listedAt`
+ * is the time of the first page, and `relist` repeats the listing for one id.
+ */
+export function missedSuccessors(
+  relist: (workflowId: string, startedFrom: number) => Promise<readonly Listed[]>,
+): (run: Listed, listedAt: number) => Promise<boolean> {
+  const recentIds = new Set<string>();
+  return async ({ workflowId, runNumber, status, startedAt, closedAt }, listedAt) => {
+    if (recentIds.has(workflowId)) return false;
+    if (startedAt >= listedAt) recentIds.add(workflowId);
+    if (status !== CONTINUED) return false;
+    if (closedAt !== listedAt) return (closedAt ?? 0) > listedAt;
+    // Entries can share a time, so the successor either came too late or does not match the filter.
+    const runs = await relist(workflowId, listedAt);
+    return runs.some((run) => run.workflowId === workflowId && run.runNumber > runNumber);
+  };
 }
 
 function checkFunction(field: string, value: unknown): void {

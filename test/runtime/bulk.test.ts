@@ -115,3 +115,30 @@ test("built-in runs are left out, unless the filter names their workflow", async
   expect(await idsOf({ workflowId: { prefix: "s" } })).toEqual([]);
   expect(await idsOf({ workflowName: "raftwork:command" })).toEqual(["raftwork:command"]);
 });
+
+test.each([0, 5])("a run that continues %d ms after the last entry is visited once", async (ms) => {
+  await using runtime = await openWith(0);
+  const old = await runtime.startWorkflow(entity, 1, { workflowId: "e" });
+  await runtime.sleep("1s");
+  await Promise.all(Array.from({ length: 260 }, (_, at) => runtime.startWorkflow(waits, at)));
+  const continues = async (): Promise<void> => {
+    if (ms > 0) await runtime.sleep(ms);
+    await old.signal("next");
+    await Promise.allSettled([runtime.getRun("e", { runNumber: 1 }).waitForCompletion()]);
+  };
+  let continued: Promise<void> | undefined;
+  const result = await runtime.forEachRun({ status: "running" }, () => (continued ??= continues()));
+  expect(result).toMatchObject({ matched: 261, done: 261 });
+});
+
+test("a run that has just continued is judged by its successor", async () => {
+  await using runtime = await openWith(0);
+  const old = await runtime.startWorkflow(entity, 1, { workflowId: "e" });
+  const startedBefore = runtime.now() + 500;
+  await runtime.sleep("1s");
+  await old.signal("next");
+  await runtime.sleep("1s");
+  const matched = async (filter: RunFilter) => (await runtime.forEachRun(filter, () => {})).matched;
+  expect(await matched({ status: "running" })).toBe(1);
+  expect(await matched({ status: "running", startedBefore })).toBe(0);
+});
