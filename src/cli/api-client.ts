@@ -91,6 +91,7 @@ export class ApiClient {
   readonly #addresses: ServerAddresses;
   readonly #sender: Sender;
   readonly #consistency: ServerFlags["consistency"];
+  #hasWaited = false;
 
   private constructor(addresses: ServerAddresses, token: string | null, flags: ServerFlags) {
     this.#consistency = flags.consistency;
@@ -228,7 +229,15 @@ export class ApiClient {
 
   async #reply(outgoing: Outgoing): Promise<Reply> {
     const sent = await this.#sender.send(outgoing);
-    if (sent.type === "reply") return sent.reply;
+    if (sent.type === "reply") {
+      const { problem, response } = sent.reply;
+      const waitMs = 1000 * (Number(response.headers.get("retry-after")) || 1);
+      if (problem?.code !== "ERR_RATE_LIMITED" || waitMs > TIMEOUT_MS) return sent.reply;
+      if (!this.#hasWaited) process.stderr.write("Rate limit reached, waiting.\n");
+      this.#hasWaited = true;
+      await delay(waitMs, undefined, { signal: outgoing.abortSignal });
+      return this.#reply(outgoing);
+    }
     const message =
       sent.type === "unknown"
         ? `${sent.failures.join(", ")}: the outcome of the request is unknown`

@@ -1,6 +1,6 @@
 /** `raftwork cancel`: cancels runs by id, or those that match filters when they are counted. */
-import { eachConcurrently } from "../api/bulk.ts";
-import type { RunRow } from "../http/answers.ts";
+import { eachConcurrently, missedSuccessors } from "../api/bulk.ts";
+import type { QueuesAnswer, RunAnswer, RunRow } from "../http/answers.ts";
 import { isBuiltIn } from "../model/base/names.ts";
 import { ApiClient, type Parameters, runPath } from "./api-client.ts";
 import { type ChangeFlags, change } from "./changes.ts";
@@ -39,22 +39,36 @@ export async function cancel(workflowIds: readonly string[], flags: CancelFlags)
   let done = 0;
   const cancelOne = async ({ workflowId, runNumber: run }: RunRow): Promise<void> => {
     const request = { query: { run, continued: true }, body: { reason: flags.reason } };
-    try {
-      await client.request(runPath(workflowId, "cancel"), request);
-    } catch (error) {
-      if (error instanceof CommandError && error.exitCode === EXIT.notFound) return;
-      throw error;
-    }
+    const answer = client.request(runPath(workflowId, "cancel"), request);
+    if ((await answer.catch(ignoreNotFound)) === null) return;
     done += 1;
     if (flags.json) writeLines(jsonLines([{ workflowId, done: true }]));
     else if (flags.quiet) writeIds([workflowId], false);
   };
   try {
     await eachConcurrently(waiting.values(), CONCURRENCY, cancelOne);
-    await eachConcurrently(started.values(), CONCURRENCY, cancelOne);
+    const { stepQueues } = await client.request<QueuesAnswer>("/queues");
+    const rest = new Set(started);
+    if (stepQueues?.some((queue) => queue.waiting > 0))
+      await eachConcurrently(started.values(), CONCURRENCY, async (run) => {
+        if ((await waitsForSlot(client, run)) && rest.delete(run)) await cancelOne(run);
+      });
+    await eachConcurrently(rest.values(), CONCURRENCY, cancelOne);
   } finally {
     if (!flags.json && !flags.quiet) writeLines([`Cancellation requested for ${done} of ${all}.`]);
   }
+}
+
+/** True if a step of the run waits in a queue and none is in flight, which a list does not show. */
+async function waitsForSlot(client: ApiClient, { workflowId }: RunRow): Promise<boolean> {
+  const run = await client.request<RunAnswer>(runPath(workflowId)).catch(ignoreNotFound);
+  const steps = run?.pendingOperations ?? [];
+  return steps.some((step) => step.waitingFor === "queue") && !steps.some((step) => step.startedAt);
+}
+
+function ignoreNotFound(error: unknown): null {
+  if (error instanceof CommandError && error.exitCode === EXIT.notFound) return null;
+  throw error;
 }
 
 /** Returns the query of the filters; null if there are ids instead. @throws {CommandError} */
@@ -78,9 +92,14 @@ function filterOf(ids: readonly string[], flags: CancelFlags): Parameters | null
 
 /** Returns the runs by id, newest first. As in `forEachRun`, a run that continues as new meanwhile is found by its old entry. */
 async function runningRuns(client: ApiClient, filter: Parameters): Promise<Map<string, RunRow>> {
-  const { runs } = await find(client, filter, Infinity, (run, listedAt) => {
+  const isMissed = missedSuccessors(async (prefix, startedAfter) => {
+    // A cause allows no other filter.
+    const query = filter["cause"] === undefined ? { ...filter, prefix, startedAfter } : filter;
+    return (await find(client, query, Infinity)).runs;
+  });
+  const { runs } = await find(client, filter, Infinity, async (run, listedAt) => {
     if (isBuiltIn(run.workflowName) && filter["workflow"] === undefined) return false;
-    return run.closedAt === null || (run.status === "continuedAsNew" && run.closedAt > listedAt);
+    return (await isMissed(run, listedAt)) || run.closedAt === null;
   });
   return new Map(runs.map((run) => [run.workflowId, run]));
 }

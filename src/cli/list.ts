@@ -121,7 +121,7 @@ export async function find(
   client: ApiClient,
   query: Parameters,
   countMax: number,
-  keeps: (run: RunRow, listedAt: number) => boolean = () => true,
+  keeps: (run: RunRow, listedAt: number) => Promise<boolean> | boolean = () => true,
 ): Promise<{ readonly runs: RunRow[]; readonly now: number; readonly notes: string[] }> {
   const runs: RunRow[] = [];
   let cursor: string | undefined;
@@ -130,7 +130,7 @@ export async function find(
     const limit = Math.min(PAGE, countMax - runs.length);
     const page = await client.request<RunsAnswer>("/runs", { query: { ...query, limit, cursor } });
     listedAt ??= page.listedAt;
-    for (const run of page.runs) if (keeps(run, listedAt)) runs.push(run);
+    for (const run of page.runs) if (await keeps(run, listedAt)) runs.push(run);
     const { nextCursor, asOf } = page;
     const isEnough = runs.length >= countMax;
     if (nextCursor !== null && !isEnough) {

@@ -112,3 +112,58 @@ test("a script gets the same output as with ids, and the reason is recorded", as
     '{"workflowId":"c-2","done":true}\n',
   );
 });
+
+test("runs that keep continuing as new are each found once, also by forEachRun", async () => {
+  const loop = defineWorkflow({ name: "loop", version: 1 }, async (ctx, ms: number) => {
+    await ctx.sleep(ms);
+    return ctx.continueAsNew(ms);
+  });
+  await using own = await openServed([loop]);
+  const starts = Array.from({ length: 50 }, (_, at) => ({ input: 50 + at, workflowId: `l${at}` }));
+  await own.runtime.startWorkflows(loop, starts);
+  while ((await own.runtime.countRuns()) < 1000)
+    expect((await own.runtime.forEachRun({ status: "running" }, () => {})).matched).toBe(50);
+  expect(await shell.run(`raftwork cancel -y -p l --url ${own.server.url}`)).toContain("50 of 50");
+  await expect.poll(() => own.runtime.countRuns({ status: "running" })).toBe(0);
+});
+
+test.each([
+  { per: "1s", line: "-y -w cart", left: 0 },
+  { per: "1s", line: "0 1 2 3 4 5 6 7", left: 0 },
+  { per: "1h", line: "-y -w cart", left: 5 },
+] as const)("cancel $line at 5 requests per $per leaves $left", async ({ per, line, left }) => {
+  const authenticate = () => ({ name: "ci", role: "operate", rate: { limit: 5, per } }) as const;
+  await using own = await openServed([cart], { auth: { authenticate } });
+  const starts = Array.from({ length: 8 }, (_, at) => ({ workflowId: `${at}` }));
+  await own.runtime.startWorkflows(cart, starts);
+  const output = await shell.run(`raftwork cancel ${line} --url ${own.server.url}`);
+  expect(output.includes("ERR_RATE_LIMITED")).toBe(left > 0);
+  await expect.poll(() => own.runtime.countRuns({ status: "running" })).toBe(left);
+});
+
+test("no waiting step takes the slot of a cancelled one", async () => {
+  const queue = defineQueue({ name: "calls", concurrency: 1 });
+  const call = defineWorkflow({ name: "call", version: 1 }, async (ctx, number: number) => {
+    await ctx.waitForSignal("go");
+    await ctx.step(
+      "call",
+      async ({ abortSignal }) => {
+        sent.push(number);
+        await once(abortSignal, "abort");
+      },
+      { queue },
+    );
+  });
+  await using own = await openServed([call]);
+  const { runtime } = own;
+  const runs = await Promise.all(
+    Array.from({ length: 99 }, (_, at) => runtime.startWorkflow(call, at)),
+  );
+  // The run that has the slot is listed first.
+  await (await runtime.startWorkflow(call, -1)).signal("go");
+  await expect.poll(() => sent).toEqual([-1]);
+  await Promise.all(runs.map((run) => run.signal("go")));
+  await shell.run(`raftwork cancel -y -w call --url ${own.server.url}`);
+  await expect.poll(() => runtime.countRuns({ status: "running" })).toBe(0);
+  expect(sent).toEqual([-1]);
+});
