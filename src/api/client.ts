@@ -66,6 +66,7 @@ export interface WorkflowClient extends ScheduleCalls {
    * Makes many starts, at most 500 at a time, and resolves like `Promise.allSettled`, in the order of `starts`. A refused start fails
    * alone. After an abort, or once the cluster does not answer, the remaining ones are rejected without being sent. `callTimeout` applies
    * to each start, from when it is sent. Do not change the items before the call has resolved.
+   * In a step, `abortSignal` defaults to the step's. If that signal stops the call, the call rejects with its reason.
    * @throws {InvalidArgumentError} if `starts` is no array or `options` is invalid.
    *
    * @example

@@ -189,6 +189,7 @@ export interface InnerClient extends WorkflowClient, NewestWorkflows {
     metadata: Metadata | undefined,
     startsNoHandler: boolean,
     wrap: (service: WorkflowService) => WorkflowService,
+    step: { readonly abortSignal: AbortSignal },
   ): InnerClient;
 }
 

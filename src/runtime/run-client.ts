@@ -142,6 +142,8 @@ export interface RunClientOptions {
   readonly metadata?: Metadata | undefined;
   /** True in the steps of an `onFailure` run and its descendants. @defaultValue false */
   readonly startsNoHandler?: boolean | undefined;
+  /** The attempt that owns this client. @defaultValue none */
+  readonly step?: { readonly abortSignal: AbortSignal } | undefined;
   /** Sends all starts. @defaultValue the service does */
   readonly sendStart?: SendStart | undefined;
   /** Creates the sender of one bulk call. @defaultValue the service gets each start */
@@ -179,11 +181,11 @@ export class RunClient implements WorkflowClient {
     >[],
     options?: CallOptions,
   ): Promise<PromiseSettledResult<RunOf<Named<W>>>[]> {
-    const { callTimeoutMs, bulkSender, service } = this.#options;
+    const { callTimeoutMs, bulkSender, service, step } = this.#options;
     const call = optionsObject("startWorkflows", options, {
       known: ["callTimeout", "abortSignal"],
     });
-    const { timeoutMs: callTimeout, abortSignal } = callBounds(
+    const { timeoutMs: callTimeout, abortSignal = step?.abortSignal } = callBounds(
       "startWorkflows",
       call,
       callTimeoutMs,
@@ -191,7 +193,7 @@ export class RunClient implements WorkflowClient {
     const send: SendStart = bulkSender?.() ?? ((start, bounds) => service().start(start, bounds));
     const window = new StartWindow(send, abortSignal);
     const client = this.sendingWith(window.send);
-    return window.run(checkedStarts(starts), (item) => {
+    const results = await window.run(checkedStarts(starts), (item) => {
       const { input, ...own } = checkedItem(item);
       return client.startWith(
         workflow,
@@ -199,6 +201,10 @@ export class RunClient implements WorkflowClient {
         Object.assign(own, { callTimeout, abortSignal }),
       ) as Promise<never>;
     });
+    // The result of a cancelled step counts, so it must not return as if it had made all starts.
+    if (abortSignal === step?.abortSignal && results.some(({ status }) => status === "rejected"))
+      abortSignal?.throwIfAborted();
+    return results;
   }
 
   /**
@@ -380,6 +386,7 @@ export class RunClient implements WorkflowClient {
     metadata: Metadata | undefined,
     startsNoHandler: boolean,
     wrap: (service: WorkflowService) => WorkflowService,
+    step: RunClientOptions["step"],
   ): RunClient {
     let wrapped: WorkflowService | undefined;
     const service = (): WorkflowService => {
@@ -388,7 +395,7 @@ export class RunClient implements WorkflowClient {
       return (wrapped ??= wrap(own));
     };
     return Object.assign(
-      new RunClient({ ...this.#options, service, metadata, startsNoHandler }),
+      new RunClient({ ...this.#options, service, metadata, startsNoHandler, step }),
       this,
     );
   }

@@ -170,8 +170,11 @@ export class StepRun implements StepContext {
     const { own, startsNoHandler = false } = this.#options.slot.metadata ?? {};
     return (this.#parts.client ??= calls
       .client()
-      .inheriting(own, startsNoHandler, (service) =>
-        calls.awaitedRuns.watch(service, this.#options),
+      .inheriting(
+        own,
+        startsNoHandler,
+        (service) => calls.awaitedRuns.watch(service, this.#options),
+        this,
       ));
   }
 
