@@ -55,16 +55,12 @@ export function applyCall(entry: Entry<CallCommand>, changes: BatchChanges): Com
 }
 
 /** Applies a signal that has a sender's id, and also stores its outcome under the id of the call. */
-function signalOnce(
-  { callId: _, ...signal }: Signal,
-  requestId: Uint8Array,
-  changes: BatchChanges,
-): CommandResult {
+function signalOnce(signal: Signal, requestId: Uint8Array, changes: BatchChanges): CommandResult {
   const { machineTime } = changes;
   const call = { ...signal, requestId };
   const first = requestResult(call, changes);
   if (first !== undefined) return first;
-  const result = applyCall(entryOf(signal, machineTime), changes);
+  const result = applyCall(entryOf({ ...signal, callId: undefined }, machineTime), changes);
   if (result.type === "call") putRequest(call, { machineTime, ...result }, changes);
   return result;
 }

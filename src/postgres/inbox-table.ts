@@ -23,10 +23,13 @@ const PROBE = `select pg_relation_size(conrelid) > 0 as "isUsed",
   from pg_constraint where conrelid = to_regclass('raftwork.inbox') and conname = 'raftwork_inbox_v1'`;
 const AGE_MS = "(extract(epoch from statement_timestamp() - created_at) * 1000)::float8";
 const OLDEST_MS = AGE_MS.replace("created_at", "min(created_at)");
-/** The last condition fails for a row that a later leader takes while this statement runs. */
+/**
+ * The condition on the row's term fails if a later leader takes it while this statement runs. The limit is hidden from the planner, which
+ * would sort all ready rows if it expected few.
+ */
 const TAKE = `with next as (select id, term, case when interruptions + 1 >= ${ALONE_AFTER} then $4::bigint when bytes > $5 then 0 else bytes end as bytes from raftwork.inbox
     where status = 'ready' and id not in (select unnest($3::bigint[])) and $1 = (select term from raftwork.cluster limit 1)
-    order by id + 0 limit ${BATCH_ROWS})
+    order by id + 0 limit (select ${BATCH_ROWS}))
   update raftwork.inbox set term = $1, taken_at = coalesce(taken_at, $2), order_key = null,
     interruptions = interruptions + (taken_at is not null and term <> $1)::integer
   where id = any(array(select id from (select id, sum(bytes) over (order by id) - bytes as before from next) sums where before < $4))
