@@ -7,7 +7,7 @@ import { MessageChannel } from "node:worker_threads";
 import * as fc from "fast-check";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { ClusterNode } from "../../src/cluster/cluster-node.ts";
-import { NoQuorumError, RuntimeClosedError } from "../../src/errors/index.ts";
+import { NoQuorumError, RuntimeClosedError, ValidationError } from "../../src/errors/index.ts";
 import { NO_MEMBERS } from "../../src/model/commands/members.ts";
 import type { AppliedPosition, LogEvent, Proposal } from "../../src/model/state/replicated-log.ts";
 import { checkLimits } from "../../src/replica/options.ts";
@@ -40,6 +40,19 @@ import { makeWorld, within } from "./virtual-node.ts";
 
 const bytes = fc.uint8Array({ maxLength: 40 });
 const whole = fc.nat({ max: Number.MAX_SAFE_INTEGER });
+
+test.each([1, 2000])("a ValidationError crosses the channel with its %d issues", async (length) => {
+  const issues = Array.from({ length }, (_, at) => ({ message: "not a number", path: `[${at}]` }));
+  const thrown = new ValidationError({ field: 'signal "go"', issues });
+  const { port1, port2 } = new MessageChannel();
+  onTestFinished(() => port1.close());
+  type Side = { posts: object; calls: { check: [null, null] } };
+  const handlers = { posts: {}, calls: { check: () => Promise.reject(thrown) } };
+  const [near] = [port1, port2].map((port) => new ThreadChannel<Side, Side>(port, handlers));
+  const error = await near?.call("check", null).catch((caught: unknown) => caught);
+  expect(error).toBeInstanceOf(ValidationError);
+  expect(error).toMatchObject({ message: thrown.message, field: thrown.field, issues });
+});
 
 describe("packed messages", () => {
   test("proposals arrive in order with term, ticket and source", () => {

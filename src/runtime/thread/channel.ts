@@ -1,8 +1,9 @@
 /**
  * ThreadChannel connects the main thread and the Raft host's thread with one-way posts and request-response calls. Messages are copied.
- * Errors keep their type, in the same way as errors stored in the log.
+ * Errors keep their type, in the same way as errors stored in the log. A ValidationError would lose its class there, and long lists of issues.
  */
 import type { TransferListItem } from "node:worker_threads";
+import { ValidationError } from "../../errors/index.ts";
 import type { Failure } from "../../model/commands/command.ts";
 import { errorOf, failureOf } from "../../model/failure.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
@@ -37,6 +38,7 @@ type Packet =
   | { readonly type: "call"; readonly id: number; readonly name: string; readonly body: unknown }
   | { readonly type: "abort"; readonly id: number }
   | { readonly type: "answer"; readonly id: number; readonly answer: unknown }
+  | ({ readonly type: "invalid"; readonly id: number } & Pick<ValidationError, "field" | "issues">)
   | { readonly type: "failed"; readonly id: number; readonly failure: Failure };
 
 interface PendingCall {
@@ -145,11 +147,12 @@ export class ThreadChannel<Out extends Protocol, In extends Protocol> {
     }
   }
 
-  #settle(packet: Packet & { readonly type: "answer" | "failed" }): void {
+  #settle(packet: Packet & { readonly type: "answer" | "invalid" | "failed" }): void {
     const pending = this.#pending.get(packet.id);
     if (pending === undefined) return;
     this.#pending.delete(packet.id);
     if (packet.type === "answer") pending.resolve(packet.answer);
+    else if (packet.type === "invalid") pending.reject(new ValidationError(packet));
     else pending.reject(errorOf(packet.failure));
   }
 
@@ -167,6 +170,8 @@ export class ThreadChannel<Out extends Protocol, In extends Protocol> {
     try {
       return { type: "answer", id, answer: await work() };
     } catch (error) {
+      if (error instanceof ValidationError)
+        return { type: "invalid", id, field: error.field, issues: error.issues };
       return { type: "failed", id, failure: failureOf(error) };
     }
   }
