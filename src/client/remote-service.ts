@@ -41,7 +41,7 @@ import {
   type Sender,
 } from "./sender.ts";
 import { SharedChecks } from "./shared-checks.ts";
-import { Slots } from "./slots.ts";
+import { type Lane, Slots } from "./slots.ts";
 
 export interface RemoteServiceOptions {
   readonly sender: Sender;
@@ -63,11 +63,14 @@ interface ApiCall
   readonly name?: string;
   /** A long poll takes no slot. */
   readonly isLong?: boolean;
+  readonly lane?: Lane;
 }
 
 /** A cluster has one group. */
 const GROUP = 1;
 const LONG_POLLS_PER_SLOT = 4;
+/** One more long poll per slot is kept for the first request of a wait, for this long, so that old waits do not delay short ones. */
+const FRESH_POLL_MS = 1000;
 /** Longest time for which a request that has a slot waits for a result. */
 const SLOT_WAIT_MS = 100;
 const RECORDING = "text/x-raftwork-history";
@@ -117,7 +120,8 @@ export class RemoteService implements api.WorkflowService {
     // A start that waits for an ending run delays its group only for this long.
     const mayWait = group.some(({ request }) => request.ifClosed !== "useExisting");
     const query = { wait: mayWait ? "250ms" : undefined };
-    const call = { parts: ["starts"], body: { starts }, query, sendsTimeout: true };
+    const lane = { key: "starts", after: group.map(({ request }) => startLane(request).key) };
+    const call = { parts: ["starts"], body: { starts }, query, sendsTimeout: true, lane };
     const reply = await this.#send(call, bounds, true);
     return (bodyOf(reply) as http.StartsAnswer).results.map((result) => {
       if (result === null || !("code" in result)) return result;
@@ -165,7 +169,7 @@ export class RemoteService implements api.WorkflowService {
     // Such a start may wait for an ending run, and must stop before this client does.
     const sendsTimeout = request.ifClosed !== "useExisting";
     const name = `start of ${JSON.stringify(workflowId)}`;
-    return { parts: ["runs"], body, requestId, sendsTimeout, name };
+    return { parts: ["runs"], body, requestId, sendsTimeout, name, lane: startLane(request) };
   }
 
   async ending(target: api.RunTarget, bounds: api.WaitBounds): Promise<api.RunEnding> {
@@ -491,11 +495,15 @@ export class RemoteService implements api.WorkflowService {
     const until = scheduler.now() + (bounds.timeoutMs ?? Infinity);
     const leftMs = (): number => Math.max(0, until - scheduler.now());
     for (let answer: T | undefined; ; ) {
-      const isLong = this.#longPolls < concurrency * LONG_POLLS_PER_SLOT;
+      const next = callAfter(answer);
+      const free = concurrency * LONG_POLLS_PER_SLOT - this.#longPolls;
+      const reserved = answer === undefined ? concurrency : 0;
+      const isLong = free + reserved > 0 && !this.#slots.isBehind(laneOf(next));
+      const longMs = free > 0 ? pollMs : FRESH_POLL_MS;
       // With no time at all, a busy older node reports a finished update as pending.
       const shortMs = answer === undefined ? 0 : SLOT_WAIT_MS;
-      const waitMs = Math.min(isLong ? pollMs : shortMs, leftMs());
-      const call = { ...callAfter(answer), isLong, pollMs: waitMs };
+      const waitMs = Math.min(isLong ? longMs : shortMs, leftMs());
+      const call = { ...next, isLong, pollMs: waitMs };
       if (isLong) this.#longPolls += 1;
       try {
         answer = await this.#read<T>(call, this.#pollBounds(bounds));
@@ -505,7 +513,7 @@ export class RemoteService implements api.WorkflowService {
       const pending = pendingIn(answer);
       if (pending === null || leftMs() === 0) return answer;
       const timeoutMs = until === Infinity ? undefined : leftMs();
-      if (!isLong) await this.#checks.wait(pending, { ...bounds, timeoutMs });
+      if (!isLong || free <= 0) await this.#checks.wait(pending, { ...bounds, timeoutMs });
     }
   }
 
@@ -543,7 +551,9 @@ export class RemoteService implements api.WorkflowService {
       query: { ...call.query, consistency, values: "exact" },
       headers: { ...activeTracing(WARNINGS)?.activeHeaders(), accept },
     };
-    const sent = await (call.isLong ? sender.send(request) : sender.sendIn(this.#slots, request));
+    const sent = await (call.isLong
+      ? sender.send(request)
+      : sender.sendIn(this.#slots, laneOf(call), request));
     if (sent.type === "reply") return checked(sent.reply, accept);
     const reason = "check that a node runs there and calls serve()";
     const peer = sent.failures.join(" or ");
@@ -556,6 +566,15 @@ export class RemoteService implements api.WorkflowService {
     const { name = `${method} /${parts.join("/")}` } = call;
     throw new OutcomeUnknownError({ call: name, requestId }, { cause });
   }
+}
+
+/** Calls of one kind to one run share a lane, and follow the starts that may create the run. */
+function laneOf({ lane, parts }: ApiCall): Lane {
+  return lane ?? { key: parts.slice(0, 3).join("/"), after: ["starts", `start/${parts[1]}`] };
+}
+
+function startLane({ debounceKey, workflowId }: api.StartRequest): Lane {
+  return { key: `start/${debounceKey ?? workflowId}`, after: ["starts"] };
 }
 
 function runCall(

@@ -11,7 +11,7 @@ import { DEDUPE_WINDOW_MS } from "../model/base/limits.ts";
 import { ChurnSet } from "../util/churn-map.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import { type BoundedCall, type BoundedCalls, callWithin } from "../workflow/calls/bounded-call.ts";
-import { LATE_MS, type Slots } from "./slots.ts";
+import { LATE_MS, type Lane, type Slots } from "./slots.ts";
 
 export interface SenderOptions {
   /** Base URLs, each ending with a slash. */
@@ -120,9 +120,9 @@ export class Sender {
   }
 
   /** Like `send`, but waits for a slot first. The time of the request starts then. */
-  async sendIn(slots: Slots, request: Outgoing): Promise<Sent> {
+  async sendIn(slots: Slots, lane: Lane, request: Outgoing): Promise<Sent> {
     const { timeoutMs, abortSignal } = request;
-    const release = await slots.take({ timeoutMs, abortSignal });
+    const release = await slots.take(lane, { timeoutMs, abortSignal });
     if (release === null) {
       const failure = `not sent, behind calls that failed: ${this.#lastFailure}`;
       return failed("unreached", new Map([[this.#options.urls.join(" or "), failure]]));

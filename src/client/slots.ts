@@ -2,7 +2,8 @@
  * Slots limits the requests that a client has in flight, because each one needs a connection. The others wait in order.
  *
  * A request that takes long gives up its slot, so that starts that wait for ending runs, or queries of a stuck run, do not stop other calls.
- * Invariant: at most `OPEN_PER_SLOT` requests per slot are in flight, including those.
+ * While fewer lanes than slots have requests in flight, the first request of another lane needs no slot, so one run cannot fill the client.
+ * Invariant: at most `OPEN_PER_SLOT` + 1 requests per slot are in flight, including both kinds.
  */
 import type { CallBounds } from "../api/service.ts";
 import { Fifo } from "../util/fifo.ts";
@@ -16,11 +17,22 @@ export const LATE_MS = 1000;
 /** Ends a request. `isAnswered` is false if it got no final response. */
 type Release = (isAnswered: boolean) => void;
 
+/** Requests with one key are sent in order, and never before earlier ones with a key in `after`. */
+export interface Lane {
+  readonly key: string;
+  readonly after: readonly string[];
+}
+
+type Waiting = Lane & { readonly seq: number; readonly call: BoundedCall<Release | null> };
+
 /** One queue of requests. */
 export class Slots {
   readonly #size: number;
   readonly #dependencies: BoundedCalls;
-  readonly #waiting = new Fifo<BoundedCall<Release | null>>();
+  readonly #waiting = new Fifo<Waiting>();
+  readonly #waitingByLane = new Map<string, Fifo<Waiting>>();
+  readonly #openByLane = new Map<string, number>();
+  #seq = 0;
   #taken = 0;
   #open = 0;
   #answeredAt = -Infinity;
@@ -34,9 +46,14 @@ export class Slots {
     return this.#taken >= this.#size || this.#open >= this.#size * OPEN_PER_SLOT;
   }
 
+  /** True if a request must follow one that still waits in another lane. */
+  isBehind({ after }: Lane, seq: number = Infinity): boolean {
+    return after.some((key) => (this.#first(key)?.seq ?? Infinity) < seq);
+  }
+
   /** Waits for a slot. Returns null once no request ahead has been answered for `timeoutMs`. */
-  take({ timeoutMs, abortSignal }: CallBounds): Release | Promise<Release | null> {
-    if (!this.#isFull) return this.#occupy();
+  take(lane: Lane, { timeoutMs, abortSignal }: CallBounds): Release | Promise<Release | null> {
+    if (!this.#isFull) return this.#occupy(lane);
     const { scheduler } = this.#dependencies;
     return callWithin<Release | null>(
       { timeoutMs: undefined, abortSignal },
@@ -51,30 +68,57 @@ export class Slots {
           timer = scheduler.setTimeout(check, dueAt - now);
         };
         let timer = scheduler.setTimeout(check, timeoutMs);
-        this.#waiting.add(call);
+        const waiting = { ...lane, call, seq: (this.#seq += 1) };
+        const queue = this.#waitingByLane.get(lane.key) ?? new Fifo();
+        this.#waitingByLane.set(lane.key, queue);
+        for (const one of [queue, this.#waiting]) one.add(waiting);
+        this.#admit();
         return { timedOut: Error, ended: () => scheduler.clearTimeout(timer) };
       },
     );
   }
 
-  #occupy(): Release {
+  /** Returns the first request that waits in a lane, and drops those that no longer do. */
+  #first(key: string): Waiting | undefined {
+    const queue = this.#waitingByLane.get(key);
+    while (queue?.first?.call.isOver) queue.take();
+    if (queue?.size === 0) this.#waitingByLane.delete(key);
+    return queue?.first;
+  }
+
+  #admit(): void {
+    while (!this.#isFull && this.#waiting.size > 0) {
+      const next = this.#waiting.take() as Waiting;
+      if (!next.call.isOver) next.call.resolve(this.#occupy(next));
+      this.#first(next.key);
+    }
+    for (const key of this.#waitingByLane.keys()) {
+      if (this.#openByLane.size >= this.#size) return;
+      const next = this.#first(key);
+      if (next && !this.#openByLane.has(key) && !this.isBehind(next, next.seq))
+        next.call.resolve(this.#occupy(next, 0));
+    }
+  }
+
+  #occupy({ key }: Lane, slots: 0 | 1 = 1): Release {
     const { scheduler } = this.#dependencies;
-    this.#taken += 1;
-    this.#open += 1;
-    let hasSlot = true;
+    const lanes = this.#openByLane;
+    lanes.set(key, (lanes.get(key) ?? 0) + 1);
+    this.#taken += slots;
+    this.#open += slots;
+    let hasSlot = slots > 0;
     const vacate = (): void => {
       if (hasSlot) this.#taken -= 1;
       hasSlot = false;
-      while (!this.#isFull && this.#waiting.size > 0) {
-        const next = this.#waiting.take();
-        if (next?.isOver === false) next.resolve(this.#occupy());
-      }
+      this.#admit();
     };
     const timer = scheduler.setTimeout(vacate, SLOT_MS_MAX);
     return (isAnswered) => {
       scheduler.clearTimeout(timer);
       if (isAnswered) this.#answeredAt = scheduler.now();
-      this.#open -= 1;
+      this.#open -= slots;
+      lanes.set(key, (lanes.get(key) ?? 0) - 1);
+      if (lanes.get(key) === 0) lanes.delete(key);
       vacate();
     };
   }

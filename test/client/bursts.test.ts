@@ -15,12 +15,14 @@ function scripted(options: Partial<ConnectOptions> = {}, failure?: () => Promise
     isOlder: false,
     isDown: false,
     ids: new Set<string | null>(),
+    paths: [] as string[],
   };
   async function fetch(
     { pathname, searchParams, hostname }: URL,
     init: RequestInit,
   ): Promise<Response> {
     seen.ids.add(searchParams.get("requestId"));
+    seen.paths.push(pathname.slice("/api/v1/".length));
     if (failure && hostname === "a.test") return failure();
     if (seen.isDown) return network("ECONNREFUSED")();
     if (pathname.endsWith("/pending")) {
@@ -69,11 +71,50 @@ test("calls wait for longer than callTimeout while those ahead are answered", as
 
 test("slow calls let others pass after a second, and are limited too", async () => {
   const { run, seen, scheduler, settled } = scripted();
-  const slow = times(4, () => run(9000).cancel());
+  const slow = Promise.all([9000, 9001, 9002, 9003].map((ms) => run(ms).cancel()));
   await settled(run(1).cancel());
   expect(scheduler.now()).toBe(1001);
   await settled(Promise.all([slow, times(100, () => run(9000).cancel())]));
   expect(seen.openMax).toBe(16);
+});
+
+test.each([10, 4500])("a run that is stuck for %d ms delays no other call", async (ms) => {
+  const { run, seen, scheduler, settled, sleep } = scripted();
+  const names = Array.from({ length: 30 }, (_, at) => `s${at}`);
+  const stuck = names.flatMap((name) => [run(9000).signal(name), run(9000).pause()]);
+  await settled(sleep(ms));
+  await settled(Promise.all([run(1).cancel(), run(1).cancel(), run(2).cancel()]));
+  expect(scheduler.now()).toBe(ms + 2);
+  const resumed = run(9000).resume();
+  await settled(sleep(1));
+  expect(seen.paths.at(-1)).toBe("runs/9000/resume");
+  await settled(Promise.all([...stuck, resumed, ...names.map((_, at) => run(at).cancel())]));
+  expect(seen.paths.flatMap((path) => path.split("/signals/").slice(1))).toEqual(names);
+  expect(seen.openMax).toBeLessThanOrEqual(20);
+});
+
+test.each(["runs", "starts"])("a call does not pass its start in POST /%s", async (path) => {
+  const { client, run, seen, settled, sleep } = scripted({}, FROZEN);
+  const start = (): Promise<unknown> =>
+    path === "runs"
+      ? client.startWorkflow("w", 0, { workflowId: "1" })
+      : client.startWorkflows("w", [{ input: 0, workflowId: "1" }, { input: 0 }]);
+  const starts = Promise.allSettled(Array.from({ length: 6 }, start));
+  await settled(sleep(10));
+  const calls = Promise.allSettled([run(1).cancel(), run(1).waitForCompletion()]);
+  await settled(sleep(1500));
+  expect([seen.paths.length, seen.paths.lastIndexOf(path)]).toEqual([8, 5]);
+  await Promise.all([client.close(), starts, calls]);
+});
+
+test.each([false, true])("old waits do not delay a short one (older node: %s)", async (isOlder) => {
+  const { client, run, seen, scheduler, settled, sleep } = scripted();
+  seen.isOlder = isOlder;
+  const slow = times(100, () => errorOf(run(1e9).waitForCompletion()));
+  await settled(sleep(2500));
+  await settled(run(2650).waitForCompletion());
+  expect(scheduler.now()).toBe(2651);
+  await Promise.all([client.close(), slow]);
 });
 
 test.each([
@@ -151,7 +192,7 @@ test("slow runs delay neither a call, a result nor the timeout of a wait", async
   expect(scheduler.now()).toBeLessThan(2050);
   await settled(slow);
   expect(scheduler.now()).toBeLessThan(4250);
-  expect(seen.openMax).toBeLessThanOrEqual(20);
+  expect(seen.openMax).toBeLessThanOrEqual(24);
   expect(seen.ids.size).toBeLessThan(2 * 64 + 20);
 });
 
