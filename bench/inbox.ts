@@ -8,7 +8,7 @@ import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { inbox, postgresLog } from "raftwork/postgres";
 import type { Figure } from "./figures.ts";
 
-const JOBS = 10_000;
+const [JOBS, PASSES] = [10_000, 4];
 
 let stepped = (): void => {};
 const define = (name: string) =>
@@ -57,12 +57,11 @@ export async function measureInbox(rows: number, url: string | undefined): Promi
     add(`${name}_max`, Math.max(...times), "ms");
   };
   const speed = async (name: string): Promise<void> => {
-    add(
-      `${name}_rate`,
-      (1000 * JOBS) / (await timeOfSteps(JOBS, () => insert("job", JOBS))),
-      "runs/s",
-    );
     await latency(name, 100);
+    let totalMs = 0;
+    for (let pass = 0; pass < PASSES; pass += 1)
+      totalMs += await timeOfSteps(JOBS, () => insert("job", JOBS));
+    add(`${name}_rate`, (1000 * PASSES * JOBS) / totalMs, "runs/s");
   };
   try {
     await latency("idle", 100, open);
