@@ -3,8 +3,8 @@
  *
  * A row has its effect once, wherever a leader dies or freezes:
  * - Its call has the row's request id. That changes only after a definite failure, and only in the term that took the row last.
- * - A row is marked as taken before its call. No request id from the earliest mark on expires. Older
- *   releases do not read the marks, so rows wait until all members do.
+ * - A row is marked as taken before its call. No request id from the earliest mark on expires. Older releases do not read the marks, so
+ *   rows wait until all members do.
  * - A call is made only in the term that took the row, and has no timeout. Its outcome is known unless that term ends.
  * - A row that fails is looked up in the state, because an earlier leader may have delivered it.
  *
@@ -94,8 +94,10 @@ export class InboxDrain {
   /** True if the table may have a signal for a run from before a machine time, which is late because of an outage or a backlog. */
   mayHaveSignal(run: ActiveRun, before: number): boolean {
     const { dispatchTerm: term } = this.#parts.group.callContext.parts.applyLoop;
-    if (this.#current?.isCurrent !== true) this.wake();
-    return term === null || this.#ofTerm(term).mayHaveSignal(run, before);
+    if (term === null) return true;
+    const drain = this.#ofTerm(term);
+    if (drain.needsFirstCheck) this.wake();
+    return drain.mayHaveSignal(run, before);
   }
 
   /** Requests a pass. */
@@ -127,11 +129,12 @@ export class InboxDrain {
       return (this.#current ??= new TermDrain({ ...this.#parts, term: 0 })).checkAsFollower();
     if (term === null || group.hold !== null || group.callContext.isClosed) return;
     const drain = this.#ofTerm(term);
-    const poll = POLLS.find(({ withinMs }) => scheduler.now() - drain.activeAt < withinMs);
+    const { activeAt } = drain;
+    const poll = POLLS.find(({ withinMs }) => scheduler.now() - activeAt < withinMs);
     if (this.#timer !== null) scheduler.clearTimeout(this.#timer);
     this.#timer = poll ? scheduler.setTimeout(() => this.wake(), poll.everyMs) : null;
     await drain.pass();
-    if (poll !== POLLS[0] && drain.hasRows) this.wake();
+    if (poll !== POLLS[0] && drain.activeAt > activeAt) this.wake();
   }
 }
 
@@ -153,8 +156,10 @@ class TermDrain {
   #deployed: ReadonlySet<string> = new Set();
   /** The monotonic time until which rows are taken without another check. */
   #checkedUntil = -Infinity;
-  /** The late signals by workflow id, with the machine time of the first. Null until this term has looked for them. */
-  #signals: Map<string | null, { since: number; lastId: number }> | null = null;
+  /** The late signals by workflow id, with the machine time of the first. */
+  #signals = new Map<string | null, { since: number; lastId: number }>();
+  /** This node's workflows at the last check. */
+  #checkedFor: object | null = null;
   /** The monotonic time at which the last pass succeeded, or else the term began. */
   #passedAt: number;
   readonly #rarelyAt = new Map<string, number>();
@@ -169,8 +174,9 @@ class TermDrain {
     return !isClosed && parts.applyLoop.dispatchTerm === this.#parts.term;
   }
 
-  get hasRows(): boolean {
-    return this.#taken.size > 0;
+  /** True if the term or this node's workflows are new, so that signals may pass that could not. */
+  get needsFirstCheck(): boolean {
+    return this.#checkedFor !== this.#parts.group.callContext.parts.registry.published();
   }
 
   mayHaveSignal({ workflowId, workflowName, workflowVersion }: ActiveRun, before: number): boolean {
@@ -180,20 +186,22 @@ class TermDrain {
       return true;
     // A locked table must not stop the timers.
     if (scheduler.now() > this.#passedAt + CHECK_MS) return false;
-    return this.#signals === null || (this.#signals.get(workflowId)?.since ?? Infinity) <= before;
+    return this.needsFirstCheck || (this.#signals.get(workflowId)?.since ?? Infinity) <= before;
   }
 
   async pass(): Promise<void> {
-    const { table, scheduler } = this.#parts;
-    if (scheduler.now() >= this.#checkedUntil && !(await this.#check())) {
-      this.#signals = new Map();
-      return;
+    const { table, group, scheduler } = this.#parts;
+    if (this.needsFirstCheck || scheduler.now() >= this.#checkedUntil) {
+      const workflows = group.callContext.parts.registry.published();
+      const mayDeliver = await this.#check();
+      this.#checkedFor = workflows;
+      if (!mayDeliver) return;
     }
     await this.settle();
     const busy = new Set<unknown>(this.#taken.values());
     if (this.#hasWaiting) {
       const free = [...this.#settledKeys].filter((key): key is string => !!key && !busy.has(key));
-      this.#deployed = deployedIn(this.#parts.group);
+      this.#deployed = deployedIn(group);
       await table.wake([...this.#deployed], free);
     }
     this.#settledKeys.clear();
@@ -205,7 +213,7 @@ class TermDrain {
       this.#deliver(key, deliveries, beforeId).catch(this.#parts.onFatal);
     }
     this.#passedAt = scheduler.now();
-    if (this.hasRows) this.activeAt = this.#passedAt;
+    if (this.#taken.size > 0) this.activeAt = this.#passedAt;
   }
 
   /** Warns of waiting rows, which the leader of an older release does not know. */
@@ -221,8 +229,8 @@ class TermDrain {
       this.#hasWaiting ||= setback?.key !== undefined;
       this.#settledKeys.add(this.#taken.get(row));
       this.#taken.delete(row);
-      const isLast = row.id === this.#signals?.get(row.workflowId)?.lastId;
-      if (setback?.key ? setback.error : isLast) this.#signals?.delete(row.workflowId);
+      const isLast = row.id === this.#signals.get(row.workflowId)?.lastId;
+      if (setback?.key ? setback.error : isLast) this.#signals.delete(row.workflowId);
     }
   }
 
@@ -230,14 +238,13 @@ class TermDrain {
   async #check(): Promise<boolean> {
     const { table, group, scheduler } = this.#parts;
     const use = await table.probe();
-    if (use === "unused") this.takenAt = Infinity;
+    if (use === "unused") [this.takenAt, this.#hasWaiting] = [Infinity, false];
     if (use === "denied") {
       const fix = "run the statements of `raftwork postgres sql --grant USER`";
       this.#warn({ fix }, "this node may not use the inbox; its rows wait, and the state grows");
     }
     if (use !== "used") return false;
-    const isFirst = this.#signals === null && this.isCurrent;
-    // This leader may have the code that the last one lacked.
+    const isFirst = this.needsFirstCheck && this.isCurrent;
     if (isFirst) await table.wakeDelayed();
     const { takenAt, readyMs, hasWaiting } = await table.overview();
     this.takenAt = takenAt ?? Infinity;

@@ -290,7 +290,8 @@ describe("a signal that is committed before a timeout", () => {
   test.each([
     { during: "no node runs", hasWeb: false },
     { during: "only a node without the workflow runs", hasWeb: true },
-  ])("comes first although $during until after it", async ({ hasWeb }) => {
+    { during: "the leader does not register the workflow", hasWeb: true, isLate: true },
+  ])("comes first although $during until after it", async ({ hasWeb, isLate }) => {
     const world = await InboxWorld.open({ workflows: [order] });
     await world.call((node) =>
       node.startWorkflows(order, [{ workflowId: "a" }, { workflowId: "b" }]),
@@ -300,12 +301,13 @@ describe("a signal that is committed before a timeout", () => {
     if (hasWeb) await world.start("n2", []);
     await world.insert("a", { signal: { name: "other" } });
     await world.insert("a", BODIES.signal("paid"));
-    await world.run(hasWeb ? 12_000 : 0);
+    await world.run(hasWeb ? 5000 : 0);
     await world.skip(7_200_000);
     await world.nodes.query(
       "update raftwork.inbox set created_at = created_at - interval '2 hours'",
     );
-    await world.start("n3", [order]);
+    if (isLate) world.nodes.node("n2").registerWorkflow(order);
+    else await world.start("n3", [order]);
     await world.run(2000);
     const results = (node) =>
       Promise.all(["a", "b"].map((id) => node.getRun(id).waitForCompletion({ timeout: 100 })));
@@ -382,6 +384,18 @@ test.each([
     expect(await world.call((node) => node.getRun("a").describe())).toMatchObject({ runNumber });
   },
 );
+
+test("a leader does not spin if the table is dropped during a delivery", async () => {
+  const world = await withRows();
+  const release = await world.holdAt(BEFORE_DELETE);
+  await world.nodes.query("drop table raftwork.inbox");
+  release();
+  await world.skip(120_000);
+  let statements = 0;
+  world.addRule(({ text }) => void (statements += Number(text.includes(".inbox"))));
+  await world.run(500);
+  expect(statements).toBeLessThan(10);
+});
 
 test("a take leaves a row to a later leader that takes it while the statement runs", async () => {
   const [former, next] = [await connect(), await connect()];
