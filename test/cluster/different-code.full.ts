@@ -96,20 +96,6 @@ describe("a leader that lacks code", () => {
   });
 });
 
-test("a node without the code reports no trouble while the leader has it", async () => {
-  const idle = defineWorkflow({ name: "idle", version: 1 }, async (ctx) => ctx.sleep("1d"));
-  const at = await open({ n1: [idle], n2: [idle] });
-  const run = await at.wait(at.node("n3").startWorkflow("idle", undefined));
-  for (const waitingFor of ["operation", "paused"]) {
-    expect((await at.wait(at.node("n3").listRuns())).runs).toMatchObject([{ waitingFor }]);
-    expect(await at.wait(run.describe())).toMatchObject({ waitingFor, blockedBy: null });
-    await expect(at.wait(run.waitForCompletion({ timeout: 10 }))).rejects.toMatchObject({
-      message: expect.not.stringContaining("registered"),
-    });
-    await at.wait(run.pause());
-  }
-});
-
 test("the run and the log of a second service say after a minute why it waits", async () => {
   const consumer = defineWorkflow({ name: "consumer", version: 1 }, async (ctx) => ctx.sleep("1d"));
   const at = await open({ n1: [consumer], n2: [V1] });

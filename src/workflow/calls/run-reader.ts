@@ -43,7 +43,6 @@ import {
 } from "../../model/commands/command.ts";
 import { undecidedKeys } from "../../model/commands/fork-checks.ts";
 import { levelOfAll } from "../../model/commands/members.ts";
-import { isPublished } from "../../model/commands/published.ts";
 import type { Parking } from "../../model/commands/run-commands.ts";
 import { isInstance } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
@@ -280,12 +279,13 @@ export class RunReader {
         }
       }
     }
-    const blockingError = isRunning ? this.blockingError(run, inspection.blockingError) : null;
+    const lacking = this.deployedCode.blockingError(run);
+    const blockingError = isRunning ? (lacking ?? inspection.blockingError) : null;
     const initial = start?.type === "RunStart" ? start : null;
     return {
       summary: {
         ...this.summaryOf(run),
-        waitingFor: isRunning ? this.#waitingFor(run, inspection.waitingFor) : null,
+        waitingFor: isRunning ? (this.#leaderWaitsFor(run) ?? inspection.waitingFor) : null,
       },
       blockedBy: blockingError === null ? null : `${blockingError.name}: ${blockingError.message}`,
       queue: queueEntryOf(applyLoop.machine.activeRun(workflowId), runNumber)?.queue ?? null,
@@ -522,25 +522,8 @@ export class RunReader {
     return { waitingBehind: { queuedRuns, mapItems, scheduleId } };
   }
 
-  /** True if this node lacks a run's definition, but the leader has it. */
-  #runsElsewhere({ workflowName: name, workflowVersion: version }: RunView): boolean {
-    const { applyLoop, runStatus, leaderNodeId } = this.#options;
-    if (runStatus.isRegistered({ name, version })) return false;
-    const { workflows = [] } = applyLoop.machine.published(leaderNodeId() ?? "") ?? {};
-    return isPublished(workflows, { name, version });
-  }
-
-  /** Returns why a run cannot continue, given the error that blocks it on this node. */
-  blockingError(run: RunView, local: Error | null): Error | null {
-    return this.deployedCode.blockingError(run) ?? (this.#runsElsewhere(run) ? null : local);
-  }
-
-  #waitingFor(run: RunView, local: RunSummary["waitingFor"]): RunSummary["waitingFor"] {
-    if (this.deployedCode.blockingError(run) !== null) return "definition";
-    if (local !== "definition" || !this.#runsElsewhere(run)) return local;
-    if (this.#pauseOf(run)) return "paused";
-    const active = this.#options.applyLoop.machine.activeRun(run.workflowId);
-    return active && waitingQueueEntry(active) ? "queue" : "operation";
+  #leaderWaitsFor(run: RunView): "definition" | null {
+    return this.deployedCode.blockingError(run) && "definition";
   }
 
   #needsAttention(): NeedsAttention {
@@ -567,7 +550,8 @@ export class RunReader {
       workflowName,
       workflowVersion,
       status,
-      waitingFor: status === "running" ? this.#waitingFor(run, runStatus.waitingFor(run)) : null,
+      waitingFor:
+        status === "running" ? (this.#leaderWaitsFor(run) ?? runStatus.waitingFor(run)) : null,
       pausedAt: pause?.machineTime ?? null,
       pauseReason: pause?.reason ?? null,
       needsLook,

@@ -94,7 +94,9 @@ export class RunWaits {
     const { applyLoop, engine, reader } = this.#context.parts;
     const run = applyLoop.machine.targetRun(target);
     const standstill =
-      run === undefined ? null : reader.blockingError(run, engine.runStatus.blockingError(run));
+      run === undefined
+        ? null
+        : (reader.deployedCode.blockingError(run) ?? engine.runStatus.blockingError(run));
     return new WaitTimeoutError({ workflowId: target.workflowId, timeoutMs, standstill });
   }
 
