@@ -31,7 +31,7 @@ const BUNDLES = [
 
 /** The modules that a client shares with a node. With their imports they form a file that both load, so each error class exists once. */
 const CALLS =
-  /^src\/(api\/register-type|graph\/graph-run|runtime\/run-client|workflow\/execution\/tracing|util\/(ids|logger|churn-map|path-part))\.ts$/;
+  /^src\/(api\/register-type|graph\/graph-run|runtime\/run-client|workflow\/execution\/tracing|util\/(ids|logger|churn-map|fifo|path-part))\.ts$/;
 
 /** The modules that may go into the file that several entries share. */
 const SHARED =

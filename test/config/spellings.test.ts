@@ -12,7 +12,7 @@ import {
   WorkflowRuntime,
 } from "raftwork";
 import { connect } from "raftwork/client";
-import { postgresLog } from "raftwork/postgres";
+import { inbox, postgresLog } from "raftwork/postgres";
 import { TestCluster, TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
 import { leaveBounds, transferBounds } from "../../src/cluster/member-admin.ts";
@@ -72,6 +72,7 @@ function rows(
 }
 
 const SIZE_USES: Record<string, Use> = {
+  "InboxOptions.payloadBytesMax": (payloadBytesMax) => inbox({ payloadBytesMax }),
   ...rows(
     "RuntimeOptions",
     "historyBytesMax inFlightBytesMax maxResidentBytes payloadBytesMax",
