@@ -166,7 +166,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     ...hostPatch("host: update taken twice", "an update that is sent again is handled again", {
       file: "src/machine/calls.ts",
       original: `first.outcome !== "done";`,
-      replacement: `(first.outcome !== "done" || command.type === "Update");`,
+      replacement: `first.outcome !== "done" || command.type === "Update";`,
     }),
     scenario: "an update that is sent again is handled once",
   },

@@ -20,8 +20,12 @@ export async function updatesAreTakenOnce(): Promise<void> {
   const send = (): Promise<unknown> => run.startUpdate("add", { updateId: "one" });
   await Promise.all([send(), send()]);
   await send();
+  // The leader answers the repeat of a sender's id itself. That of a call without one reaches the state machine.
+  const repeating = runtime.forRequest(new Uint8Array(16), "").getRun(run.workflowId);
+  await repeating.startUpdate("add");
+  await repeating.startUpdate("add");
   await run.signal("end");
   const count = await run.waitForCompletion();
-  if (count !== 1) throw new Error(`an update was handled ${count} times`);
+  if (count !== 2) throw new Error(`two updates were handled ${count} times`);
   await runtime.close();
 }
