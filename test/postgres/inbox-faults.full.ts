@@ -47,7 +47,7 @@ async function strike(
   if (cluster.random.below(3) === 0)
     cluster.clock.housekeeping.setTimeout(release, cluster.random.below(1500));
   await writeSome(world);
-  if (outage === "minutes") await world.skip(2 * DEDUPE_WINDOW_MS);
+  if (outage === "minutes") await world.jump(2 * DEDUPE_WINDOW_MS);
   // A leader that delivers at once would be done before any request id expires.
   const allow = world.fail(pick(world, ["reading the marks", "take", "delete"]));
   await world.start(nodeId);

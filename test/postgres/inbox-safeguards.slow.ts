@@ -51,7 +51,7 @@ describe("a row has its effect once", () => {
     const world = await InboxWorld.open();
     await world.write("a", ["start"]);
     await world.expectDelivered();
-    await world.skip(10_000);
+    await world.jump(10_000);
     const release = await world.holdAt({ when: "after", kind: "take" });
     const resume = world.freeze("n1");
     await world.write("a", ["signal"]);
@@ -83,7 +83,7 @@ describe("a row has its effect once", () => {
   test("if its commit takes minutes", async () => {
     const world = await withRows();
     const release = await world.holdAt({ when: "before", kind: "commit" });
-    await world.skip(120_000);
+    await world.jump(120_000);
     await world.run(300);
     release();
     await world.expectDelivered();
@@ -188,7 +188,7 @@ describe("a row waits, and keeps its place", () => {
     await world.write("a", ["signal"]);
     await world.write("b", ["start"]);
     await world.untilLeft(NO_CODE, "a waiting", "a waiting");
-    await world.skip(10_000);
+    await world.jump(10_000);
     world.nodes.node("n1").registerWorkflow(late);
     await world.expectDelivered();
   });
@@ -302,7 +302,7 @@ describe("a signal that is committed before a timeout", () => {
     await world.insert("a", { signal: { name: "other" } });
     await world.insert("a", BODIES.signal("paid"));
     await world.run(hasWeb ? 5000 : 0);
-    await world.skip(7_200_000);
+    await world.jump(7_200_000);
     await world.nodes.query(
       "update raftwork.inbox set created_at = created_at - interval '2 hours'",
     );
@@ -322,7 +322,7 @@ describe("a signal that is committed before a timeout", () => {
     if (cause === "a locked table") world.fail("reading the marks");
     await world.replaceLeader("n2", [order]);
     await world.run(100);
-    await world.skip(7_200_000);
+    await world.jump(7_200_000);
     expect(await world.call((node) => node.getRun("a").waitForCompletion({ timeout: 100 }))).toBe(
       "unpaid",
     );
@@ -377,7 +377,7 @@ test.each([
     const end = await world.endingRun("a");
     await world.write("a", ["signalWithStart"], "untidy");
     await world.run(300);
-    await world.skip(ms);
+    await world.jump(ms);
     await world.run(1000);
     await end();
     await world.expectDelivered();
@@ -390,7 +390,7 @@ test("a leader does not spin if the table is dropped during a delivery", async (
   const release = await world.holdAt(BEFORE_DELETE);
   await world.nodes.query("drop table raftwork.inbox");
   release();
-  await world.skip(120_000);
+  await world.jump(120_000);
   let statements = 0;
   world.addRule(({ text }) => void (statements += Number(text.includes(".inbox"))));
   await world.run(500);

@@ -193,7 +193,7 @@ export class InboxWorld {
   }
 
   /** Skips time, and runs the timers that have become due. No lease ends by it. */
-  async skip(durationMs: number): Promise<void> {
+  async jump(durationMs: number): Promise<void> {
     this.cluster.clock.pass(durationMs);
     await this.run(50);
   }
@@ -208,7 +208,7 @@ export class InboxWorld {
   async outlastRequestIds(): Promise<void> {
     await this.run(50);
     await this.call((node) => node.runWorkflow(brief));
-    for (const ms of [SCAN_MS, DEDUPE_WINDOW_MS, SCAN_MS]) await this.skip(ms);
+    for (const ms of [SCAN_MS, DEDUPE_WINDOW_MS, SCAN_MS]) await this.jump(ms);
   }
 
   /** Returns the rows of the table as "workflowId status code". */
@@ -260,7 +260,7 @@ export class InboxWorld {
       this.call((node) => node.forRequest(requestId, "probe").startWorkflow(list));
     await start();
     // The leader must read the marks again, although some of its statements may fail.
-    await this.skip(SCAN_MS);
+    await this.jump(SCAN_MS);
     await this.run(1000);
     await this.outlastRequestIds();
     expect((await start()).started).toBe(false);
