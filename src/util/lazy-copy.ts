@@ -1,0 +1,190 @@
+/**
+ * A lazy copy of a large array or object is a proxy that copies each part when it is first read. It behaves like a copy made at once,
+ * provided that the source does not change, except by growing at its end.
+ *
+ * V8's serializer refuses every proxy. So the first lazy copy in a process wraps the functions that use it; see `retryingClone`.
+ */
+import { syncBuiltinESMExports } from "node:module";
+import { inspect, types } from "node:util";
+import v8 from "node:v8";
+
+/** An array or a plain object. */
+export type Container = Record<string | symbol, unknown>;
+
+/** Number of ordinary copies that a caller makes before lazy ones. So code that reads a value only a few times never gets a proxy. */
+export const EAGER_COPIES = 8;
+
+const HANDLER = Symbol("lazy copy");
+const NO_TRAPS = {};
+let areClonesWrapped = false;
+
+/** Returns a lazy copy, which makes its parts with `copy`. */
+export function lazyCopy(
+  source: object,
+  copy: (part: unknown) => unknown,
+  isFrozen = false,
+): object {
+  if (!areClonesWrapped) wrapClones();
+  const handler = new Handler(source as Container, copy, isFrozen);
+  const target = (Array.isArray(source) ? [] : {}) as Container;
+  // `console.log` bypasses the traps of all proxies in Node 26, and of the outermost one up to Node 24. `console.dir` ignores the hook.
+  target[inspect.custom] = inspected;
+  return new Proxy(new Proxy(target, handler), NO_TRAPS);
+}
+
+function inspected(this: object): object {
+  return Array.isArray(this) ? [...(this as unknown[])] : { ...this };
+}
+
+/** If `value` is a lazy copy of `source` that still has the same keys, returns the only parts that can differ. */
+export function usedParts(value: unknown, source: unknown): ReadonlyMap<string, unknown> | null {
+  const handler = handlerOf(value);
+  return handler !== undefined && handler.source === source ? handler.parts : null;
+}
+
+function handlerOf(value: unknown): Handler | undefined {
+  const handler = types.isProxy(value) && (value as Container)[HANDLER];
+  return handler instanceof Handler ? handler : undefined;
+}
+
+/** Reads and replaces single parts. Anything else first fills the empty target, which is the copy from then on. */
+class Handler implements ProxyHandler<Container> {
+  readonly source: Container;
+  /** The parts that were read or replaced. Null once the target is filled. */
+  parts: Map<string, unknown> | null = new Map();
+  /** Null for an object. */
+  readonly #length: number | null;
+  readonly #copy: (part: unknown) => unknown;
+  readonly #isFrozen: boolean;
+
+  constructor(source: Container, copy: (part: unknown) => unknown, isFrozen: boolean) {
+    this.source = source;
+    this.#length = Array.isArray(source) ? source.length : null;
+    this.#copy = copy;
+    this.#isFrozen = isFrozen;
+  }
+
+  get(target: Container, key: string | symbol, receiver: unknown): unknown {
+    if (key === HANDLER) return this;
+    if (this.parts !== null && this.#length !== null && key === "length") return this.#length;
+    if (!this.#isPart(key)) return Reflect.get(target, key, receiver);
+    const part = this.#part(key);
+    if (part !== this.source[key]) this.parts?.set(key, part);
+    return part;
+  }
+
+  has(target: Container, key: string | symbol): boolean {
+    return this.#isPart(key) || key in target;
+  }
+
+  set(target: Container, key: string | symbol, value: unknown): boolean {
+    if (this.#isFrozen || !this.#isPart(key)) return Reflect.set(this.#filled(target), key, value);
+    this.parts?.set(key, value);
+    return true;
+  }
+
+  ownKeys(target: Container): (string | symbol)[] {
+    return Reflect.ownKeys(this.#filled(target));
+  }
+
+  getOwnPropertyDescriptor(
+    target: Container,
+    key: string | symbol,
+  ): PropertyDescriptor | undefined {
+    if (key === "length") this.#filled(target);
+    if (!this.#isPart(key)) return Reflect.getOwnPropertyDescriptor(target, key);
+    const value = this.get(target, key, null);
+    return { value, writable: !this.#isFrozen, enumerable: true, configurable: true };
+  }
+
+  defineProperty(target: Container, key: string | symbol, field: PropertyDescriptor): boolean {
+    return Reflect.defineProperty(this.#filled(target), key, field);
+  }
+
+  deleteProperty(target: Container, key: string | symbol): boolean {
+    return Reflect.deleteProperty(this.#filled(target), key);
+  }
+
+  isExtensible(target: Container): boolean {
+    return Reflect.isExtensible(this.#filled(target));
+  }
+
+  preventExtensions(target: Container): boolean {
+    return Reflect.preventExtensions(this.#filled(target));
+  }
+
+  #isPart(key: string | symbol): key is string {
+    if (this.parts === null || typeof key !== "string") return false;
+    return Object.hasOwn(this.source, key) && (this.#length === null || +key < this.#length);
+  }
+
+  #part(key: string): unknown {
+    return this.parts?.has(key) ? this.parts.get(key) : this.#copy(this.source[key]);
+  }
+
+  #filled(target: Container): Container {
+    if (this.parts === null) return target;
+    delete target[inspect.custom];
+    if (this.#length === null)
+      for (const key of Object.keys(this.source)) define(target, key, this.#part(key));
+    else for (let at = 0; at < this.#length; at += 1) target[at] = this.#part(`${at}`);
+    this.parts = null;
+    return this.#isFrozen ? Object.freeze(target) : target;
+  }
+}
+
+function define(object: object, key: string, value: unknown): void {
+  Object.defineProperty(object, key, {
+    value,
+    writable: true,
+    enumerable: true,
+    configurable: true,
+  });
+}
+
+function wrapClones(): void {
+  areClonesWrapped = true;
+  retryingClone(globalThis, "structuredClone");
+  retryingClone(MessagePort.prototype, "postMessage");
+  retryingClone(v8, "serialize");
+  syncBuiltinESMExports();
+}
+
+/** Wraps a function that clones its first argument. If it throws, and the argument contains lazy copies, it is called again without them. */
+function retryingClone(owner: object, name: string): void {
+  const apply = (clone: () => unknown, self: unknown, args: unknown[]): unknown => {
+    try {
+      return Reflect.apply(clone, self, args);
+    } catch (error) {
+      const ordinary = withoutProxies(args[0], new Map());
+      if (ordinary === args[0]) throw error;
+      return Reflect.apply(clone, self, args.with(0, ordinary));
+    }
+  };
+  const original: unknown = Reflect.get(owner, name);
+  if (typeof original === "function") Reflect.set(owner, name, new Proxy(original, { apply }));
+}
+
+/** Replaces the lazy copies in a value with ordinary objects, and copies the objects on the way to them. */
+function withoutProxies(value: unknown, seen: Map<object, object>): unknown {
+  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return value;
+  if (seen.has(value)) return seen.get(value);
+  let isChanged = handlerOf(value) !== undefined;
+  const ordinary = (part: unknown): unknown => {
+    const result = withoutProxies(part, seen);
+    isChanged ||= !Object.is(result, part);
+    return result;
+  };
+  const begun = <T extends object>(copy: T): T => seen.set(value, copy).get(value) as T;
+  if (types.isMap(value)) {
+    const copy = begun(new Map());
+    for (const [key, part] of value) copy.set(ordinary(key), ordinary(part));
+  } else if (types.isSet(value)) {
+    const copy = begun(new Set());
+    for (const part of value) copy.add(ordinary(part));
+  } else {
+    const copy = begun(Array.isArray(value) ? [] : {});
+    for (const [key, part] of Object.entries(value)) define(copy, key, ordinary(part));
+  }
+  return isChanged ? seen.get(value) : begun(value);
+}
