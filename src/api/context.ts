@@ -176,7 +176,7 @@ export interface ReplicatedVar<T> {
    * The value assigned last, even if that assignment is not committed yet, as a private copy. Change it with `set`, `update` or `append`.
    *
    * Plain data is frozen. A value that contains a Map, a Set, a Date or bytes cannot be frozen, but changing one of those does not
-   * change the variable.
+   * change the variable or another read.
    */
   readonly value: T;
   /**

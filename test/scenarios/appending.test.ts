@@ -47,6 +47,22 @@ describeModes(CALL_MODES, (mode, test) => {
     expect((await run.describe()).variables).toEqual({ list: ["a", "b"] });
   });
 
+  test("append: a query that changes a date in its copy does not change the function's", async () => {
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      const list = await ctx.replicatedVar<{ at: Date }[]>("list", []);
+      await list.append({ at: new Date(1) });
+      const [first] = list.value;
+      ctx.onQuery("later", () => list.value[0].at.setTime(2));
+      ctx.onUpdate("read", { handle: (scoped) => scoped.step("read", () => first.at.getTime()) });
+      await ctx.waitForSignal("end");
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const run = await runtime.startWorkflow(workflow);
+    expect([await run.update("read"), await run.query("later"), await run.update("read")]).toEqual([
+      1, 2, 1,
+    ]);
+  });
+
   test("append: changing an item afterwards changes neither the list nor the history", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const list = await ctx.replicatedVar<{ tags: string[] }[]>("list", []);

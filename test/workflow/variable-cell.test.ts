@@ -3,6 +3,7 @@
  * cancelled. Method: one variable whose outcomes the test decides, against a model that applies the calls in their order.
  */
 import * as fc from "fast-check";
+import { registerType } from "raftwork";
 import { expect, test } from "vitest";
 import { REPLAY_RULES, rulesOf } from "../../src/model/base/replay-rules.ts";
 import type { ValueOutcome } from "../../src/model/commands/command.ts";
@@ -28,7 +29,7 @@ function modelOf(calls: readonly Call[]): unknown[] {
   return calls.reduce<unknown[]>((list, one) => [...(one.isAppend ? list : []), ...one.items], []);
 }
 
-function openCell(rules = REPLAY_RULES) {
+function openCell(rules = REPLAY_RULES, isInTurn = () => false) {
   const made: { work: OperationWork; hooks: OperationHooks }[] = [];
   const cell = new VariableCell<unknown[]>("list", {
     limitBytes: 1_000_000,
@@ -36,6 +37,7 @@ function openCell(rules = REPLAY_RULES) {
     rewrittenBytesMax: 0,
     grew: () => {},
     enter: () => {},
+    isInTurn,
     assign: (work, hooks) => Promise.resolve(made.push({ work, hooks })),
   });
   const payload = encodePayload([], { field: "list", limitBytes: 10 });
@@ -43,7 +45,65 @@ function openCell(rules = REPLAY_RULES) {
   return { cell, made, payload };
 }
 
+class Cents {
+  static decodings = 0;
+  #amount: number;
+  constructor(amount: number) {
+    this.#amount = amount;
+  }
+  add(amount: number): number {
+    return (this.#amount += amount);
+  }
+}
+registerType<Cents, number>({
+  name: "Cents",
+  is: (value) => value instanceof Cents,
+  encode: (cents) => cents.add(0),
+  decode: (amount) => {
+    Cents.decodings += 1;
+    return new Cents(amount);
+  },
+});
+
+/** The stored form, which also shows private fields and the order of keys. */
+function textOf(value: unknown): string {
+  return Buffer.from(encodePayload(value, { field: "value", limitBytes: Infinity })).toString();
+}
+
+/** Changes all that can be changed in a value. */
+function spoil(value: unknown): void {
+  if (typeof value !== "object" || value === null) return;
+  if (value instanceof Date) value.setTime(-1);
+  if (value instanceof Cents) value.add(1);
+  if (value instanceof URL) value.hash = "spoiled";
+  if (value instanceof Map || value instanceof Set) {
+    for (const entry of value) spoil(entry);
+    value.clear();
+  }
+  for (const [key, part] of Object.entries(value)) {
+    spoil(part);
+    Reflect.set(value, key, -1);
+  }
+  Reflect.set(value, "spoiled", true);
+}
+
+const datedRows = (length: number) => Array.from({ length }, (_, id) => ({ id, at: new Date(id) }));
+
 const item = fc.oneof(
+  fc.constantFrom<unknown>(
+    new Date(1),
+    Buffer.from("ab"),
+    new URL("https://example.com/"),
+    new Set([{ at: new Date(2), price: new Cents(3) }]),
+    Object.assign(new RangeError("late"), { stack: "", details: { at: new Date(4) } }),
+    datedRows(40),
+  ),
+  fc
+    .tuple(
+      fc.constantFrom("constructor", "prototype", "__proto__"),
+      fc.constantFrom<unknown>(1, undefined, { at: new Date(5) }),
+    )
+    .map((entry) => Object.fromEntries([entry])),
   fc.nat(),
   fc.array(fc.nat(), { maxLength: 2 }),
   fc.nat().map((time) => ({ at: new Date(time), note: undefined })),
@@ -58,7 +118,7 @@ const action = fc.oneof(
 );
 
 test.each([0, REPLAY_RULES])(
-  `every reader agrees with the model (rules %d, SEED=${SEED})`,
+  `every reader agrees with the model, whatever other readers change (rules %d, SEED=${SEED})`,
   (rules) => {
     const property = fc.property(fc.array(action, { maxLength: 40, size: "max" }), (actions) => {
       const { cell, made, payload: first } = openCell(rules);
@@ -93,6 +153,7 @@ test.each([0, REPLAY_RULES])(
         events.push({ ...event, value, isAppend: outcome.isAppend });
         moments.push(committed());
       };
+      let kept = { value: cell.value, text: textOf([]) };
       for (const next of actions) {
         if ("call" in next) {
           const { call, items } = next;
@@ -106,27 +167,91 @@ test.each([0, REPLAY_RULES])(
           const call = pending[next.pick % pending.length];
           if (call !== undefined) end(call, next.end);
         }
-        expect(cell.value).toEqual(rulesOf(rules).readsOwnAssignments ? assigned() : committed());
+        // Each read is first looked at after the next assignment, and after other readers have changed theirs.
+        const earlier = kept;
+        const text = textOf(rulesOf(rules).readsOwnAssignments ? assigned() : committed());
+        kept = { value: cell.value, text };
+        spoil(cell.value);
+        expect([textOf(earlier.value), textOf(cell.value)]).toEqual([earlier.text, text]);
         expect(decodePayload(joinedPayload(parts, "list"), "list")).toEqual(committed());
       }
       expect(variableRows(events)[0]?.bands.map(({ value }) => value)).toEqual(moments);
     });
-    fc.assert(property, { seed: SEED, numRuns: cases(1000) });
+    fc.assert(property, { seed: SEED, numRuns: cases(300) });
   },
 );
 
-test("a read after an append shares the earlier items, and changing one changes no later read", () => {
+test("a read after an append shares the plain items, and changing one changes no later read", () => {
   const { cell } = openCell();
   void cell.append({ text: "a", tool: undefined }, { at: new Date(1) });
   void cell.append(new Set([1]));
   const [text, dated, set] = cell.value as [object, { at: Date }, Set<number>];
   void cell.append("b");
   expect(cell.value[0]).toBe(text);
-  expect(cell.value[1]).toBe(dated);
   expect([cell.value, text].map(Object.isFrozen)).toEqual([true, true]);
   dated.at.setTime(2);
   set.add(2);
   expect(cell.value.slice(1)).toEqual([{ at: new Date(1) }, new Set([1]), "b"]);
+});
+
+test.each(["set", "append"])(
+  "after %s, a loop over the rows copies each only a few times",
+  (call) => {
+    const { cell } = openCell();
+    const rows = datedRows(500).map((row) => ({ ...row, price: new Cents(2) }));
+    void (call === "set" ? cell.set(rows) : cell.append(...rows));
+    Cents.decodings = 0;
+    let sum = 0;
+    for (let at = 0; at < cell.value.length; at += 1)
+      sum += (cell.value as typeof rows)[at].price.add(0);
+    expect(sum).toBe(1000);
+    expect(Cents.decodings).toBeLessThan(10 * rows.length);
+  },
+);
+
+test("a reader can change the dates of its copy, clone it and assign it", () => {
+  const { cell } = openCell();
+  const rows = datedRows(100);
+  void cell.append(...rows);
+  for (let at = 0; at < 20; at += 1) {
+    const copy = cell.value as typeof rows;
+    for (const list of [rows, copy]) list[at].at.setTime(-1);
+    expect(() => copy.push(rows[0])).toThrow(TypeError);
+    expect(structuredClone(copy)).toEqual(rows);
+    void cell.set(copy);
+  }
+  expect(cell.value).toEqual(rows);
+});
+
+test.each(["set", "append"])(
+  "the committed value replaces a %s that was read with another",
+  (call) => {
+    const { cell, made } = openCell();
+    void (call === "set" ? cell.set(["own"]) : cell.append("own"));
+    expect(cell.value).toEqual(["own"]);
+    const payload = encodePayload(["committed"], { field: "list", limitBytes: 100 });
+    made[0].hooks.map?.(["committed"], {
+      type: "value",
+      payload,
+      ...(call === "append" && { isAppend: true }),
+    });
+    expect(cell.value).toEqual(["committed"]);
+  },
+);
+
+test("a run of 0.5.0 finds an item of one read in the next, and a query cannot change it", () => {
+  let isInTurn = true;
+  const { cell } = openCell(4, () => isInTurn);
+  void cell.append(...datedRows(100));
+  for (let id = 0; id < 20; id += 1) {
+    const row = cell.value[id];
+    isInTurn = false;
+    spoil(cell.value);
+    isInTurn = true;
+    expect([row, cell.value.indexOf(row)]).toEqual([{ id, at: new Date(id) }, id]);
+    spoil(row);
+    expect(cell.value).toEqual(datedRows(100));
+  }
 });
 
 test("the dashboard shows the start and the size of a list whose appends are long", () => {

@@ -9,7 +9,6 @@
  *
  * The value consists of "parts": the last whole assignment, and the appends after it.
  */
-import { types } from "node:util";
 import type { ReplicatedVar, StepFn, StepOptions } from "../../../api/context.ts";
 import { describeValue, optionsObject } from "../../../api/options.ts";
 import { InvalidArgumentError, VariableExistsError } from "../../../errors/index.ts";
@@ -17,15 +16,22 @@ import { PAYLOAD_LIMIT_MAX } from "../../../model/base/limits.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import type { Outcome, ValueOutcome } from "../../../model/commands/command.ts";
 import { failureOf } from "../../../model/failure.ts";
-import { decodePayload, encodePayload, withoutTypes } from "../../../model/values/payload-codec.ts";
+import {
+  decodePayload,
+  decodeWithoutTypes,
+  encodePayload,
+  withoutTypes,
+} from "../../../model/values/payload-codec.ts";
 import { NOT_PLAIN, plainCopy } from "../../../model/values/payload-walk.ts";
-import { findType } from "../../../model/values/value-types.ts";
+import { valueTypes } from "../../../model/values/value-types.ts";
 import { type Assignment, addAssignment, itemsOf } from "../../../util/assignments.ts";
+import { EAGER_COPIES } from "../../../util/lazy-copy.ts";
 import { ownCopy } from "../../../util/slab.ts";
 import { GrowthWatch } from "../growth-watch.ts";
 import type { OperationHooks, OperationWork } from "../operation.ts";
 import { countedAs } from "../scope.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
+import { itemsIn, ListTemplate, read, templateOf } from "./variable-reads.ts";
 
 export interface VariableOptions {
   readonly limitBytes: number;
@@ -39,12 +45,11 @@ export interface VariableOptions {
    * @throws {ContextMisuseError} when it is not.
    */
   readonly enter: (call: string) => void;
+  /** Returns true in the function, its handlers and its conditions; false in a step or a query. */
+  readonly isInTurn: () => boolean;
   /** Makes the operation of one assignment. */
   readonly assign: (work: OperationWork, hooks: OperationHooks) => Promise<unknown>;
 }
-
-/** First byte of a plain JSON payload, whose decoded value can be frozen completely. */
-const PLAIN_JSON = 0;
 
 const GROWS =
   "a variable is stored whole with each assignment and keeps growing, which fills the history; use append() for a list, or a plain let";
@@ -53,15 +58,17 @@ const GROWS =
 interface Part extends Assignment {
   /** The encoded value. Null for a pending append of plain data, which is in `copy` and is encoded only on demand. */
   payload: Uint8Array | null;
-  decoded?: Decoded | undefined;
-  /** The appended items, in a copy that no reader can have changed, which saves decoding `payload`. */
+  /** Made by the first read. */
+  template?: unknown;
+  /** The appended items, in a copy that no reader has, which saves decoding `payload`. */
   copy?: unknown;
 }
 
-/** A frozen copy of a payload. Dates cannot be frozen, so their times show whether a reader has changed one. */
-interface Decoded {
-  readonly value: unknown;
-  readonly dates: readonly { readonly date: Date; readonly time: number }[];
+/** The first `count` parts of a value as one list. `last` shows whether the value still begins with them. */
+interface JoinedParts {
+  readonly template: ListTemplate;
+  count: number;
+  last: Part | undefined;
 }
 
 /** One variable of one run. */
@@ -75,8 +82,8 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   #assigned: Part[] | null = null;
   /** Counter that numbers the assignments in the order of their calls. */
   #assignments = 0;
-  /** Cache of `value` for a list of several parts. Null after an assignment, or if an item cannot be frozen and so cannot be shared. */
-  #list: unknown[] | null = null;
+  #list: JoinedParts | null = null;
+  #reads = 0;
   #growth: GrowthWatch | null = null;
 
   constructor(name: string, options: VariableOptions) {
@@ -87,10 +94,10 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   get value(): T {
     const parts = this.#options.rules.readsOwnAssignments ? this.#parts() : this.#consumed;
     const [first] = parts;
-    if (first === undefined || parts.length > 1) return (this.#list ?? this.#readList(parts)) as T;
-    // Dates, maps and typed arrays cannot be frozen, so each read returns a new copy.
-    if (first.payload?.[0] === PLAIN_JSON) return this.#read(first) as T;
-    return deepFreeze(this.#decode(first), []) as T;
+    const isLazy = (this.#reads += 1) > EAGER_COPIES;
+    if (first !== undefined && parts.length === 1) return read(this.#template(first), isLazy) as T;
+    const sharesDates = !this.#options.rules.copiesListItems && this.#options.isInTurn();
+    return this.#joined(parts).read(isLazy, sharesDates) as T;
   }
 
   set(value: T): Promise<void> {
@@ -113,12 +120,11 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   append(...items: unknown[]): Promise<void> {
     this.#options.enter("append to a replicated variable");
     const last = this.#parts().at(-1);
-    const current = last?.isAppend === false ? this.#read(last) : [];
-    if (!Array.isArray(current)) {
+    if (last?.isAppend === false && !itemsIn(this.#template(last))) {
       throw new InvalidArgumentError({
         field: `the value of variable ${JSON.stringify(this.#name)}`,
         expected: "an array to append to",
-        found: describeValue(current),
+        found: describeValue(this.#decode(last)),
       });
     }
     return this.#assign(items, "append") as Promise<void>;
@@ -160,7 +166,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     if (made !== null) {
       addAssignment(this.#parts(), made);
       this.#pending.add(made);
-      this.#list = null;
+      if (!isAppend) this.#list = null;
     }
     const revert = (): void => {
       if (made !== null && this.#pending.delete(made)) this.#changed();
@@ -188,21 +194,27 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   #consume(number: number, made: Part | null, committed: ValueOutcome, decoded: unknown): void {
     const { payload, isAppend } = committed;
     if (made !== null) this.#pending.delete(made);
-    if (isAppend && made?.isAppend) {
-      // Update the part in place, which keeps `#assigned` valid. Rebuilding that for every append would take quadratic time.
+    if (made?.isAppend === !!isAppend && !this.#wasMisread(made, payload)) {
+      // Update the part in place, which keeps the caches valid. Rebuilding them for every assignment would take quadratic time.
       made.payload = ownCopy(payload);
-      made.copy = decoded;
-      made.decoded = undefined;
+      made.copy =
+        isAppend && made.template === undefined && valueTypes.size === 0 ? decoded : undefined;
       addAssignment(this.#consumed, made);
-      this.#list = null;
-      return;
+    } else {
+      addAssignment(this.#consumed, { number, isAppend: !!isAppend, payload: ownCopy(payload) });
+      this.#changed();
     }
-    addAssignment(this.#consumed, { number, isAppend: !!isAppend, payload: ownCopy(payload) });
-    this.#changed();
     // The warning recommends `append`, so skip it if the code already appends, even if an upgrade or earlier code stored the whole list.
     if (isAppend || made?.isAppend) return;
     this.#growth ??= new GrowthWatch(this.#options.rewrittenBytesMax);
     if (this.#growth.isTooCostly(payload.length)) this.#options.grew(payload.length);
+  }
+
+  /** Returns true if a pending part has been read, and another value was committed for it. */
+  #wasMisread({ template, payload, copy }: Part, committed: Uint8Array): boolean {
+    if (template === undefined) return false;
+    const own = payload ?? encodePayload(copy, { field: this.#name, limitBytes: Infinity });
+    return Buffer.compare(own, committed) !== 0;
   }
 
   #changed(): void {
@@ -232,28 +244,21 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     return payload === null ? plainCopy(copy, Infinity) : decodePayload(payload, this.#name);
   }
 
-  #readList(parts: readonly Part[]): unknown[] {
-    const list: unknown[] = [];
-    let isFrozen = true;
-    for (const part of parts) {
-      for (const item of itemsOf(this.#read(part))) list.push(item);
-      isFrozen &&= part.decoded?.dates.length === 0;
+  #joined(parts: readonly Part[]): ListTemplate {
+    if (this.#list === null || parts[this.#list.count - 1] !== this.#list.last)
+      this.#list = { template: new ListTemplate(), count: 0, last: undefined };
+    const list = this.#list;
+    for (; list.count < parts.length; list.count += 1) {
+      list.last = parts[list.count] as Part;
+      list.template.append(this.#template(list.last));
     }
-    Object.freeze(list);
-    if (isFrozen) this.#list = list;
-    return list;
+    return list.template;
   }
 
-  /** Returns a frozen copy of a part. It is decoded again only if a reader may have changed the last one. */
-  #read(part: Part): unknown {
-    const { decoded } = part;
-    if (decoded?.dates.every(({ date, time }) => date.getTime() === time)) return decoded.value;
-    const mutable: object[] = [];
-    const value = deepFreeze(part.copy ?? this.#decode(part), mutable);
-    if (mutable.length > 0) part.copy = undefined;
-    const dates = mutable.filter(types.isDate).map((date) => ({ date, time: date.getTime() }));
-    part.decoded = dates.length === mutable.length ? { value, dates } : undefined;
-    return value;
+  #template(part: Part): unknown {
+    return (part.template ??= templateOf(
+      part.copy ?? decodeWithoutTypes(part.payload as Uint8Array, this.#name),
+    ));
   }
 }
 
@@ -276,6 +281,7 @@ export function openVariable<T>(
     enter: (call) => {
       executor.enter(call);
     },
+    isInTurn: () => executor.state === "turn" || executor.state === "evaluating",
     assign: (work, hooks) => {
       executor.continuation.assigned(name);
       const isShielded =
@@ -310,20 +316,4 @@ function snapshotOf(items: unknown, limitBytes: number): unknown {
   } catch {
     return NOT_PLAIN;
   }
-}
-
-/** Freezes a decoded value, and adds the objects that can still be changed to `mutable`. */
-function deepFreeze(value: unknown, mutable: object[]): unknown {
-  if (typeof value !== "object" || value === null) return value;
-  // Test the length of the prototype chain, because the sandbox of a test runner has a different Object.prototype.
-  const isPlain =
-    Array.isArray(value) ||
-    Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) === null;
-  if (!isPlain) mutable.push(value);
-  // Object.freeze refuses views that have elements.
-  if (ArrayBuffer.isView(value)) return value;
-  // Instances of registered classes are not frozen, because their methods may write to their fields.
-  if (findType(value) !== undefined) return value;
-  for (const part of Object.values(value)) deepFreeze(part, mutable);
-  return Object.freeze(value);
 }
