@@ -6,6 +6,7 @@ import type { ReplayRules } from "../model/base/replay-rules.ts";
 import { decodePayload, encodePayload } from "../model/values/payload-codec.ts";
 import { setField } from "../model/values/payload-copy.ts";
 import { NOT_PLAIN, plainCopy } from "../model/values/payload-walk.ts";
+import { usedParts } from "../util/lazy-copy.ts";
 import type { Reducer } from "./graph-plan.ts";
 import type { Outcome } from "./outcome.ts";
 
@@ -136,7 +137,7 @@ interface Draft {
 }
 
 function addChange(draft: Draft, change: Change): void {
-  draft.value = frozen(changed(draft.value, change));
+  draft.value = frozen(changed(draft.value, change), draft.value);
   draft.paths.push(change[0]);
 }
 
@@ -171,6 +172,13 @@ export function difference(
   after: unknown,
   path: readonly string[] = [],
 ): Change[] {
+  const used = usedParts(after, before);
+  if (used !== null) {
+    const inner = [...used].flatMap(([key, part]) =>
+      difference((before as Plain)[key], part, [...path, key]),
+    );
+    return inner.length > 0 && Array.isArray(after) ? [[path, after]] : inner;
+  }
   if (!isPlain(before) || !isPlain(after)) {
     return isSameValue(before, after) ? [] : [[path, after]];
   }
@@ -210,11 +218,23 @@ export function isPlain(value: unknown): value is Plain {
   return prototype === Object.prototype || prototype === null;
 }
 
-/** Deep-freezes objects and arrays, so that code that changes a state in place throws. Skips values that are already frozen. */
-function frozen<T>(value: T): T {
+/** Deep-freezes objects and arrays, so that code that changes a state in place throws. Skips what the frozen `before` has in its place. */
+function frozen<T>(value: T, before?: unknown): T {
   if (!(isPlain(value) || Array.isArray(value)) || Object.isFrozen(value)) return value;
   Object.freeze(value);
-  for (const part of Object.values(value)) if (typeof part === "object") frozen(part);
+  if (Array.isArray(value)) {
+    // V8 copies a frozen array much faster than it reads one by index.
+    const items = [...(value as unknown[])];
+    const known = Array.isArray(before) ? [...(before as unknown[])] : [];
+    for (let at = 0; at < items.length; at += 1)
+      if (!Object.is(items[at], known[at])) frozen(items[at]);
+  } else {
+    const fields = isPlain(before) ? before : {};
+    for (const key of Object.keys(value)) {
+      const part = (value as Plain)[key];
+      if (typeof part === "object" && part !== fields[key]) frozen(part, fields[key]);
+    }
+  }
   return value;
 }
 

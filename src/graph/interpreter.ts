@@ -48,7 +48,8 @@ import {
   UNDO_RATIO,
 } from "./renewal.ts";
 import { GROWS, RewrittenKeys } from "./rewritten-keys.ts";
-import { assertFits, SizeWatch, sizeOf, stateWithin } from "./state-size.ts";
+import { StateCopies } from "./state-copies.ts";
+import { assertFits, SizeWatch, sizeOf, stateWithin, TOO_LARGE } from "./state-size.ts";
 
 /** The input of a run, apart from its first nodes. */
 interface GraphRunStart {
@@ -72,6 +73,7 @@ export class Interpreter {
   readonly #plan: GraphPlan;
   readonly #start: GraphRunStart;
   readonly #state: GraphState;
+  readonly #copies = new StateCopies();
   readonly #joins: Joins;
   readonly #ready: ReadyItems;
   /** All items that have not ended, by id. */
@@ -614,9 +616,12 @@ export class Interpreter {
         this.#warnOnce(step, { nodeName, key }, CONTEXT_AS_STATE);
       }
     });
-    const state = copyValue(before.state, "the state");
-    const args = [ctx, state, copyValue(config, "config")];
-    const outcome = await this.#support.nodeCall(nodeName, node?.execute ?? (() => {}), args)(step);
+    const call = (state: unknown): unknown => {
+      const args = [ctx, state, copyValue(config, "config")];
+      return this.#support.nodeCall(nodeName, node?.execute ?? (() => {}), args)(step);
+    };
+    const count = this.#counts.get(nodeName) ?? 0;
+    const outcome = await this.#copies.use(before.state, count, step, call);
     if (outcome instanceof Error) {
       const warning = "the node counts as successful; throw the error to fail it";
       step.logger.warn({ graphNode: nodeName, warning }, "a graph node returned an error");
@@ -783,9 +788,6 @@ export class Interpreter {
     this.#advance();
   }
 }
-
-const TOO_LARGE =
-  "the state of a graph does not fit into a value; the graph fails unless it shrinks";
 
 /** The warning for a node written as `execute(state)`. Its parameters cannot show that: `execute(ctx)` is valid. */
 const CONTEXT_AS_STATE =

@@ -53,6 +53,10 @@ export function stateWithin(
   return { state: Object.fromEntries(kept), omittedKeys: [...keys].slice(0, OMITTED_KEYS_MAX) };
 }
 
+/** The warning for a state that does not fit. */
+export const TOO_LARGE =
+  "the state of a graph does not fit into a value; the graph fails unless it shrinks";
+
 /** Notices the first change after which a state does not fit. The state is encoded only when the changes could have filled the limit. */
 export class SizeWatch {
   readonly #limitBytes: number;

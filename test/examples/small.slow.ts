@@ -343,3 +343,7 @@ test("a payment whose run is cancelled is booked once by the next run", async ()
     "The account was cancelled.\nBooked 50.\nAnother repeat starts a run: false.",
   );
 });
+
+test("45-many-rows sends each invoice", async () => {
+  expect(await example("45-many-rows.ts")).toContain("Sent 4000 invoices.");
+});
