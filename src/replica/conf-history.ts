@@ -18,7 +18,9 @@ export class ConfHistory {
 
   readonly #replicaId: number;
   /** Whether this replica is the only voter. */
-  isAlone: boolean;
+  isAlone = false;
+  /** Whether the group has another voter or a learner. */
+  hasPeers = true;
 
   /** `confState` is the configuration at the applied index on disk. */
   constructor(
@@ -27,7 +29,12 @@ export class ConfHistory {
   ) {
     this.#states = [{ index: appliedIndex, confState }];
     this.#replicaId = replicaId;
-    this.isAlone = isAlone(replicaId, confState);
+    this.#changed(confState);
+  }
+
+  #changed(confState: ConfState): void {
+    this.isAlone = isAlone(this.#replicaId, confState);
+    this.hasPeers = !this.isAlone || confState.learners.length > 0;
   }
 
   /** Index of the newest change, or the index on disk if there has been none since. */
@@ -38,7 +45,7 @@ export class ConfHistory {
   /** Replaces the history with the configuration of a snapshot at `index`. */
   replaced(index: number, confState: ConfState): void {
     this.#states = [{ index, confState }];
-    this.isAlone = isAlone(this.#replicaId, confState);
+    this.#changed(confState);
   }
 
   /** Records the configuration that results from the entry at `index`. */
@@ -46,7 +53,7 @@ export class ConfHistory {
     const last = this.#states.at(-1);
     invariant(last !== undefined && index > last.index, `configuration ${index} out of order`);
     this.#states.push({ index, confState });
-    this.isAlone = isAlone(this.#replicaId, confState);
+    this.#changed(confState);
   }
 
   /** The core's current configuration. */

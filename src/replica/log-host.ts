@@ -156,6 +156,7 @@ export class LogHost implements ReplicaHost<Replica> {
     this.#ticker = new Ticker({
       scheduler: this.#scheduler,
       tickMs: this.#timing.tickMs,
+      mayRest: () => !this.#replicas.some(({ needsTicks }) => needsTicks),
       onTicks: (ticks) => {
         this.#guard(() => {
           for (const replica of this.#replicas) {
@@ -274,7 +275,10 @@ export class LogHost implements ReplicaHost<Replica> {
       this.fail(error);
     }
     this.#isWorking = false;
-    for (const replica of this.#replicas) if (replica.needsPass) this.#schedulePass();
+    for (const replica of this.#replicas) {
+      if (replica.needsPass) this.#schedulePass();
+      if (replica.needsTicks && this.#ticker.isResting) this.#ticker.wake();
+    }
   }
 
   #passes(): void {
@@ -421,16 +425,22 @@ function needsFlush(replica: Replica): boolean {
 // A late tick is deferred until pending network input has been read. After a stall Node runs timers before sockets, and the heartbeats of
 // that time may still be in the sockets.
 
+/** Time between ticks while no group needs them, in ms. Another thread learns of a step of the wall clock through them (`onTime`). */
+const RESTING_TICK_MS = 250;
+
 interface TickerOptions {
   readonly scheduler: Scheduler;
   /** Length of a tick, in ms. */
   readonly tickMs: number;
+  readonly mayRest: () => boolean;
   /** Called with the number of ticks since the last call, at least one. */
   readonly onTicks: (ticks: number) => void;
 }
 
 /** One timer for all groups of a node, based on the monotonic clock. */
 class Ticker {
+  /** True while the timer is set for a resting tick. */
+  isResting = false;
   readonly #options: TickerOptions;
   #tickedAt: number;
   #timer: TimerHandle | null = null;
@@ -447,13 +457,25 @@ class Ticker {
   stop(): void {
     const { scheduler } = this.#options;
     this.#isStopped = true;
+    this.isResting = false;
     if (this.#timer !== null) scheduler.clearTimeout(this.#timer);
     if (this.#late !== null) scheduler.clearImmediate(this.#late);
   }
 
+  /** Ends the rest. Its time is not counted, because a new peer has not been silent for that long. */
+  wake(): void {
+    const { scheduler } = this.#options;
+    if (this.#timer !== null) scheduler.clearTimeout(this.#timer);
+    this.#tickedAt = scheduler.now();
+    this.#arm();
+  }
+
   #arm(): void {
-    const { scheduler, tickMs } = this.#options;
+    const { scheduler, mayRest } = this.#options;
+    this.isResting = mayRest();
+    const tickMs = Math.max(this.#options.tickMs, this.isResting ? RESTING_TICK_MS : 0);
     this.#timer = scheduler.setTimeout(() => {
+      this.isResting = false;
       const late = scheduler.now() - this.#tickedAt - tickMs;
       if (late > tickMs / 2) {
         this.#late = scheduler.setImmediate(() => {

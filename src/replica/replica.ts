@@ -70,6 +70,8 @@ export class Replica implements ReplicatedLog {
   readonly state: AppliedState;
   /** Set by the host when there is input, and left set by a pass after which work remains. */
   needsPass = false;
+  /** False while this replica leads without peers, so that no heartbeat or election can become due. */
+  needsTicks = true;
   #node: RawNode | null = null;
   #sink: LogSink | null = null;
   #clock: LogClock;
@@ -378,6 +380,7 @@ export class Replica implements ReplicatedLog {
       else others.push(message);
     }
     this.#route(others);
+    this.needsTicks = this.#confs.hasPeers || this.#leadership.term === 0;
   }
 
   #write(message: Message): void {
