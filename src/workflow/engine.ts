@@ -485,6 +485,10 @@ export class WorkflowEngine implements ExecutorOwner {
     if (slot !== undefined) slot.metadata = metadata;
   }
 
+  get knownLevel(): number {
+    return this.#dispatcher.knownLevel;
+  }
+
   hasToCleanUp({ run }: RunExecutor): boolean {
     return this.#slots.get(run)?.term.hasToCleanUp === true;
   }

@@ -57,6 +57,8 @@ export interface TurnWork {
 /** Callbacks from an executor to the engine. */
 export interface ExecutorOwner {
   readonly settings: ExecutorSettings;
+  /** The command level of all members. An owner that runs no steps omits this. */
+  readonly knownLevel?: number;
   /** The executor has something to deliver: the owner must call `turn` and then `drained`. */
   ready(executor: RunExecutor): void;
   /** A turn has drained, so the leader can dispatch what the function has asked for in it. */
