@@ -96,7 +96,7 @@ export class MachineRun implements ActiveRun, TailOwner {
   readonly workflowId: string;
   readonly runNumber: number;
   readonly startedAt: number;
-  readonly retentionMs: number | null;
+  retentionMs: number | null;
   lastSeq: number;
   historyBytes: number;
   suspendedThrough: number | null;

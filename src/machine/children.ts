@@ -8,7 +8,12 @@
  * unbounded work. The calls are therefore stored in the *outbox*, and the leader applies them a few at a time with Deliver commands.
  */
 
-import { type RunStatusName, SCHEDULE_FORK, SCHEDULE_WORKFLOW } from "../model/base/names.ts";
+import {
+  type RunStatusName,
+  SCHEDULE_FORK,
+  SCHEDULE_INHERITED,
+  SCHEDULE_WORKFLOW,
+} from "../model/base/names.ts";
 import {
   type ChildEnded,
   INHERITED_CHILD_PREFIX,
@@ -74,15 +79,16 @@ export function linkToSchedule(fork: MachineRun, schedule: ParentRef, changes: B
 
 /** Signals a schedule. It is found by workflow id alone, because it may have continued as new since it started the run. */
 function notifySchedule(
-  { workflowId, runId: requestId }: ParentRef,
-  fork: { workflowId: string; isRunning: boolean },
+  { workflowId, runId: requestId }: Pick<ParentRef, "workflowId" | "runId">,
+  runs: { workflowId: string; isRunning: boolean } | string[],
   changes: BatchChanges,
 ): void {
   const schedule = changes.runs.get(workflowId);
   if (schedule?.workflowName !== SCHEDULE_WORKFLOW) return;
-  const payload = encodePayload(fork, { field: SCHEDULE_FORK, limitBytes: Infinity });
+  const name = Array.isArray(runs) ? SCHEDULE_INHERITED : SCHEDULE_FORK;
+  const payload = encodePayload(runs, { field: name, limitBytes: Infinity });
   const call = { workflowId, runNumber: null, requestId, historyEventsMax: 0, historyBytesMax: 0 };
-  const signal: Signal = { type: "Signal", ...call, name: SCHEDULE_FORK, payload };
+  const signal: Signal = { type: "Signal", ...call, name, payload };
   appendEvent(schedule, entryOf(signal, changes.machineTime), changes);
 }
 
@@ -91,6 +97,7 @@ export function inheritChildren(
   { from, to }: { readonly from: MachineRun; readonly to: MachineRun },
   changes: BatchChanges,
 ): void {
+  const workflowIds: string[] = [];
   for (const { child } of from.pendingOperations()) {
     if (child?.policy.keepOnContinueAsNew !== true) continue;
     const active = changes.runs.get(child.workflowId);
@@ -98,7 +105,10 @@ export function inheritChildren(
     // The next run's function numbers its own children from 0 again, so the child's old key could collide with one of theirs.
     const key = INHERITED_CHILD_PREFIX + child.workflowId;
     moveChild(active, { parent: to, key, policy: child.policy }, changes);
+    workflowIds.push(child.workflowId);
   }
+  // Sorted, because a node that has restarted has the operations in another order.
+  if (workflowIds.length > 0) notifySchedule(to, workflowIds.sort(), changes);
 }
 
 /** Reports the end of a child as the next event of its parent. Continue-as-new is not reported: the next run is linked instead. */
@@ -126,7 +136,7 @@ export function notifyParent(
 
 /**
  * Ends the parent's operation for a child. A child inherited through continue-as-new adds no event, because the function of this run did
- * not start it and cannot await it.
+ * not start it and cannot await it. Only a schedule gets a signal.
  */
 export function settleChild(
   parent: MachineRun,
@@ -137,6 +147,9 @@ export function settleChild(
     const { workflowId, runId } = parent;
     const event: ChildEnded = { type: "ChildEnded", workflowId, runId, ...ending };
     appendEvent(parent, entryOf(event, changes.machineTime), changes);
+  } else {
+    const workflowId = ending.key.slice(INHERITED_CHILD_PREFIX.length);
+    notifySchedule(parent, { workflowId, isRunning: false }, changes);
   }
   removePending(parent, ending.key, changes);
 }

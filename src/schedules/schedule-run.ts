@@ -18,6 +18,7 @@ import {
   METADATA_KEY,
   SCHEDULE_BLOCKED_BY,
   SCHEDULE_FORK,
+  SCHEDULE_INHERITED,
   SCHEDULE_RULES,
   SCHEDULE_START_ERROR,
 } from "../model/base/names.ts";
@@ -57,6 +58,8 @@ export interface ScheduleContext
   extends TypedWorkflowContext<ScheduleStart, ScheduleSignals, ScheduleQueries, ScheduleUpdates> {
   /** The replay rules of this run, which are not the schedule's rules. */
   readonly replayRules: ReplayRules;
+  /** The rules that a run would get now. Nodes may disagree, so only a step may read them. */
+  readonly newestRules: ReplayRules;
   startScheduled(
     workflowName: string,
     input: unknown,
@@ -71,6 +74,8 @@ interface OpenRun extends RunningTime {
   readonly isRegular: boolean;
   /** The overlap policy under which it was asked to end; null if it was not. */
   endedBy: OverlapPolicy | null;
+  /** True if the schedule's next run inherits it (machine/children.ts). */
+  readonly isKept: boolean;
 }
 
 /** A `trigger` call that waits for its run to start. */
@@ -81,7 +86,9 @@ interface Trigger {
 
 /** Times that rules 1 compute at once. */
 const TIMES_AT_ONCE = 50;
-/** Starts after which the schedule continues as new. */
+/** Events after which the schedule continues as new, if that loses nothing. An evicted schedule replays them for each start. */
+const EVENTS_MAX = 48;
+/** Starts after which it does so even if it loses track of runs in progress. Also the most runs that are inherited. */
 const STARTS_MAX = 500;
 const RECENT_MAX = 10;
 /** From this many skipped times in a row, the run that blocks the schedule is reported. */
@@ -123,11 +130,13 @@ export class ScheduleRun {
   #reportsFailedStarts: boolean;
   /** The start error that the attributes name; undefined if they have to be written. */
   #reportedError: string | null | undefined = null;
-  #isBacklogReported = false;
+  #isBacklogReported: boolean;
   /** True if the run that ended last was ended by the overlap policy. */
-  #hasEndedLast = false;
+  #hasEndedLast: boolean;
+  #renewsEarly: boolean;
 
-  constructor(ctx: ScheduleContext, { scheduleId, spec, state, started, seed }: ScheduleStart) {
+  constructor(ctx: ScheduleContext, start: ScheduleStart) {
+    const { scheduleId, spec, state, started, seed, carried } = start;
     this.#ctx = ctx;
     this.#scheduleId = scheduleId;
     this.#seed = ctx.replayRules.plansSchedule ? (seed ?? ctx.runId) : undefined;
@@ -149,9 +158,13 @@ export class ScheduleRun {
     this.#triggeredAt = state?.triggeredAt ?? 0;
     this.#progress = state?.progress ?? null;
     this.#started = started ?? [];
+    this.#renewsEarly = ctx.replayRules.renewsSchedule;
+    this.#hasEndedLast = carried?.hasEndedLast ?? false;
+    this.#isBacklogReported = carried?.isBacklogReported ?? false;
+    this.#startFailures.backoffMs = carried?.backoffMs ?? FIRST_PAUSE_MS;
     if (ctx.replayRules.plansSchedule) this.#switchRules();
     this.#reported = this.#progress === null ? undefined : null;
-    // With `allowAll` the run before may have left runs in progress, whose ends this one does not see.
+    // With `allowAll` the run before may have left runs in progress, which this one may not inherit.
     this.#maybeEndBusy();
   }
 
@@ -180,13 +193,17 @@ export class ScheduleRun {
       this.#reportedError = undefined;
       this.#hasChanged = true;
     });
-    ctx.onSignal(SCHEDULE_FORK, (_scoped, { workflowId, isRunning }) => {
+    const track = (workflowId: string, { isRunning = true, isKept = false }): void => {
       const times = { time: ctx.now(), startedAt: ctx.now(), hasReplaced: false };
-      const run: OpenRun = { workflowId, isRegular: true, endedBy: null, ...times };
+      const run: OpenRun = { workflowId, isRegular: true, endedBy: null, isKept, ...times };
       if (!isRunning) return this.#ended(this.#open.get(workflowId) ?? run);
       this.#open.set(workflowId, run);
       this.#markBusy(ctx.now());
       this.#hasChanged = true;
+    };
+    ctx.onSignal(SCHEDULE_FORK, (_scoped, fork) => track(fork.workflowId, fork));
+    ctx.onSignal(SCHEDULE_INHERITED, (_scoped, workflowIds) => {
+      for (const workflowId of workflowIds) track(workflowId, { isKept: true });
     });
     ctx.onUpdate("set", { handle: (_scoped, change) => this.#set(change) });
     ctx.onUpdate("pause", {
@@ -334,15 +351,21 @@ export class ScheduleRun {
     const running = this.#runsToEnd().find((run) => run.isRegular && plansSchedule);
     const request = { scheduleId, spec, now, running, isBlocked: this.#blockedBy() !== null };
     const isReported = this.#isBacklogReported;
-    const { progress, plan, waiting } = await this.#ctx.step(
+    const { progress, plan, waiting, renews } = await this.#ctx.step(
       "raftwork:plan",
       async () => {
         const made = await planTimes(before, request);
         const isLate = !isReported && (made.plan.followingAt ?? Infinity) <= now;
-        return { ...made, waiting: isLate ? await countWaiting(made.progress, request) : 0 };
+        const switches = !this.#renewsEarly && this.#ctx.newestRules.renewsSchedule;
+        return {
+          ...made,
+          ...(switches && { renews: true }),
+          waiting: isLate ? await countWaiting(made.progress, request) : 0,
+        };
       },
       STEP,
     );
+    this.#renewsEarly ||= renews === true;
     // An update or the end of a run has made the result stale.
     if (this.#hasChanged) return;
     this.#progress = progress;
@@ -538,6 +561,7 @@ export class ScheduleRun {
     const { runTimeout, attributes, memo } = start;
     const { version, ...dispatch } = start.dispatch ?? {};
     const startedAt = this.#ctx.now();
+    const isKept = this.#renewsEarly && isRegular && this.#open.size < STARTS_MAX;
     const child = await this.#ctx.startScheduled(workflowName, input, {
       workflowId,
       scheduled: { time, seed: this.#seed, version },
@@ -550,10 +574,11 @@ export class ScheduleRun {
       ifClosed: rerun === true ? "startNew" : "fail",
       parentClosePolicy: "abandon",
       cancellation: "abandon",
+      keepOnContinueAsNew: isKept,
     });
     this.#starts += 1;
-    const hasReplaced = this.#hasEndedLast;
-    const run: OpenRun = { workflowId, isRegular, endedBy: null, time, startedAt, hasReplaced };
+    const times = { time, startedAt, hasReplaced: this.#hasEndedLast };
+    const run: OpenRun = { workflowId, isRegular, endedBy: null, isKept, ...times };
     this.#open.set(workflowId, run);
     if (isRegular) this.#markBusy(startedAt);
     const ended = (): void => {
@@ -612,7 +637,16 @@ export class ScheduleRun {
 
   #shouldContinueAsNew(): boolean {
     const isLong = this.#starts >= STARTS_MAX || this.#ctx.history.continueAsNewSuggested;
-    return isLong && (this.#open.size === 0 || this.#spec.overlap === "allowAll");
+    return (isLong || this.#mayRenewEarly()) && this.#blockedBy() === null;
+  }
+
+  #mayRenewEarly(): boolean {
+    // Each inherited run costs a write, so many of them are passed on less often.
+    if (!this.#renewsEarly || this.#ctx.history.length < EVENTS_MAX + this.#open.size) return false;
+    // The next run would report a brief failure as a lasting one.
+    const { lastError, lasting } = this.#startFailures;
+    if (lastError !== null && lasting === null) return false;
+    return [...this.#open.values()].every(({ isKept }) => isKept);
   }
 
   #continue(): Promise<never> {
@@ -621,7 +655,13 @@ export class ScheduleRun {
     if (this.#progress === null) return this.#ctx.continueAsNew({ ...next, state });
     // The specification may take half of the payload limit, so it is passed once.
     const { spec: _spec, ...rest } = state;
-    return this.#ctx.continueAsNew({ ...next, state: rest, started: this.#started });
+    const carried = {
+      hasEndedLast: this.#hasEndedLast,
+      isBacklogReported: this.#isBacklogReported,
+      backoffMs: this.#startFailures.backoffMs,
+    };
+    const input = { ...next, state: rest, started: this.#started };
+    return this.#ctx.continueAsNew(this.#renewsEarly ? { ...input, carried } : input);
   }
 
   #idOf(time: number, kind = ""): string {
@@ -680,7 +720,7 @@ class StartFailures {
   #isLasting: boolean;
   readonly #warn: (error: string) => void;
   #retryAt = 0;
-  #pauseMs = FIRST_PAUSE_MS;
+  backoffMs = FIRST_PAUSE_MS;
 
   constructor(lastError: string | null, warn: (error: string) => void) {
     this.lastError = lastError;
@@ -698,7 +738,7 @@ class StartFailures {
     this.lastError = null;
     this.#isLasting = false;
     this.#retryAt = 0;
-    this.#pauseMs = FIRST_PAUSE_MS;
+    this.backoffMs = FIRST_PAUSE_MS;
   }
 
   /** Returns the time until a start may be retried, in ms. */
@@ -714,13 +754,13 @@ class StartFailures {
     if (code === "ERR_WORKFLOW_ALREADY_STARTED") return true;
     this.lastError = `${name}: ${message}`.slice(0, TEXT_MAX);
     const isFinal = typeof code !== "string" || !TRANSIENT_CODES.has(code);
-    if (!this.#isLasting && (isFinal || this.#pauseMs > LATE_MS)) {
+    if (!this.#isLasting && (isFinal || this.backoffMs > LATE_MS)) {
       this.#isLasting = true;
       this.#warn(this.lastError);
     }
     if (isFinal) return true;
-    this.#retryAt = now + this.#pauseMs;
-    this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
+    this.#retryAt = now + this.backoffMs;
+    this.backoffMs = Math.min(2 * this.backoffMs, PAUSE_MS_MAX);
     return false;
   }
 }

@@ -5,7 +5,7 @@
 import type { JsonObject, Metadata, OverlapPolicy, ScheduledRun } from "../api/description.ts";
 import type { QueryType, SignalType, UpdateType } from "../api/messages.ts";
 import type { ScheduleChoices } from "../api/schedule.ts";
-import type { SCHEDULE_FORK, SCHEDULE_RULES } from "../model/base/names.ts";
+import type { SCHEDULE_FORK, SCHEDULE_INHERITED, SCHEDULE_RULES } from "../model/base/names.ts";
 import { METADATA_KEY } from "../model/base/names.ts";
 import type { DueTimesState } from "./due-times.ts";
 import type { Progress } from "./schedule-plan.ts";
@@ -129,6 +129,12 @@ export interface ScheduleStart {
   readonly started?: StartedTimes | undefined;
   /** Id of the schedule's first run with replay rules 2. The ids of the runs that it starts are derived from it. */
   readonly seed?: string | undefined;
+  /** The state of a catch-up and of a backoff, which may outlast a run that continues early. */
+  readonly carried?: Readonly<{
+    hasEndedLast: boolean;
+    isBacklogReported: boolean;
+    backoffMs: number;
+  }>;
 }
 
 /** A new specification. */
@@ -144,9 +150,10 @@ export interface SpecChange {
 export type ScheduleSignals = {
   readonly [SCHEDULE_RULES]: SignalType<3 | null>;
   readonly [SCHEDULE_FORK]: SignalType<ScheduledFork>;
+  readonly [SCHEDULE_INHERITED]: SignalType<string[]>;
 };
 
-/** The fork of a scheduled run has started or ended. */
+/** The fork of a scheduled run has started or ended, or an inherited run has ended. */
 export interface ScheduledFork {
   readonly workflowId: string;
   readonly isRunning: boolean;

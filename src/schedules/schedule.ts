@@ -6,6 +6,7 @@ import { defineWorkflow, type WorkflowDefinition } from "../api/definition.ts";
 import { query, signal, update } from "../api/messages.ts";
 import {
   SCHEDULE_FORK,
+  SCHEDULE_INHERITED,
   SCHEDULE_RULES,
   SCHEDULE_RUN_PREFIX,
   SCHEDULE_WORKFLOW,
@@ -33,7 +34,11 @@ export const scheduleWorkflow: WorkflowDefinition<
   {
     name: SCHEDULE_WORKFLOW,
     version: 1,
-    signals: { [SCHEDULE_RULES]: signal<3 | null>(), [SCHEDULE_FORK]: signal<ScheduledFork>() },
+    signals: {
+      [SCHEDULE_RULES]: signal<3 | null>(),
+      [SCHEDULE_FORK]: signal<ScheduledFork>(),
+      [SCHEDULE_INHERITED]: signal<string[]>(),
+    },
     queries: { state: query<() => ScheduleState>() },
     updates: {
       set: update<(change: SpecChange) => boolean>(),

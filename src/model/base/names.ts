@@ -58,6 +58,8 @@ export const SCHEDULE_RUN_PREFIX = "schedule:";
 export const SCHEDULE_RULES = "raftwork:rules";
 /** The signal by which apply reports to a schedule that a fork of one of its runs has started or ended. */
 export const SCHEDULE_FORK = "raftwork:fork";
+/** Signal that gives a schedule the workflow ids of the runs that were in progress when it continued as new. */
+export const SCHEDULE_INHERITED = "raftwork:inherited";
 /** Attribute of a schedule's run: the workflow id of the run for which it keeps skipping times. */
 export const SCHEDULE_BLOCKED_BY = "raftwork:blockedBy";
 /** Attribute of a schedule's run: the name of the error for which it cannot start runs. */

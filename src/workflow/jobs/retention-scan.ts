@@ -12,6 +12,7 @@
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { Machine } from "../../machine/machine.ts";
 import { type EarlyDeletion, RetentionPlan } from "../../machine/retention.ts";
+import { endedKey } from "../../machine/run-events.ts";
 import { LEVELS } from "../../model/base/levels.ts";
 import {
   DEDUPE_WINDOW_MS,
@@ -20,11 +21,20 @@ import {
   RETIRE_RUNS_MAX,
   type Retention,
 } from "../../model/base/limits.ts";
+import { SCHEDULE_RUN_PREFIX, SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import { encodeCommand, type Retire } from "../../model/commands/command.ts";
 import type { KeptRun } from "../../model/commands/group-commands.ts";
 import type { PublishedWorkflow } from "../../model/commands/published.ts";
-import { closedBefore, expiresBetween, parseEndedKey } from "../../model/state/state-keys.ts";
+import { recordsWith } from "../../model/run-query.ts";
+import { decodeRunRecord } from "../../model/run-record.ts";
+import {
+  closedBefore,
+  expiresBetween,
+  parseEndedKey,
+  parseRunKey,
+} from "../../model/state/state-keys.ts";
 import type { StateReader, StateRow } from "../../model/state/state-reader.ts";
+import { readRow } from "../../model/state/state-rows.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { TaskGroup } from "../../util/task-group.ts";
 import { StoredRetention, type StoredRetentionOptions } from "./stored-retention.ts";
@@ -81,6 +91,7 @@ export class RetentionScan {
    * definitions for which `#findRaised` searched. Null if there is no valid search.
    */
   #raised: { basis: string; runs: KeptRun[]; retentionOf: (run: Run) => unknown } | null = null;
+  #renewed = { keys: new Set<string>(), readAt: -Infinity };
   #warnedAt = -Infinity;
   #timer: TimerHandle | null = null;
   /** Stops waiting for the pending proposal, so that `close` does not hang on a command that cannot be committed. */
@@ -182,6 +193,7 @@ export class RetentionScan {
       repeatedBefore,
       endedRuns,
       foreverRuns,
+      renewed: isOverLimit ? await this.#renewedKeys(machineTime) : undefined,
       retention,
       state,
       knownLevel: proposals.knownLevel,
@@ -195,6 +207,24 @@ export class RetentionScan {
     const isCommitted = await this.#propose(plan.command(), now);
     if (isCommitted) this.#reportEarly(plan.early, machineTime);
     return isCommitted;
+  }
+
+  /** Returns `renewed` of a plan. It reads every schedule, so batches that follow each other share the result. */
+  async #renewedKeys(machineTime: number): Promise<ReadonlySet<string>> {
+    const { state, scheduler } = this.#options;
+    if (scheduler.now() < this.#renewed.readAt + INTERVAL_MIN_MS) return this.#renewed.keys;
+    const keys = new Set<string>();
+    for await (const page of state.scan(recordsWith({ prefix: SCHEDULE_RUN_PREFIX }))) {
+      for (const row of page) {
+        const record = readRow(state, row, ({ value }) => decodeRunRecord(value));
+        const { workflowName, closedAt, retentionMs } = record;
+        if (workflowName !== SCHEDULE_WORKFLOW || closedAt === null) continue;
+        if (retentionMs !== null && closedAt + retentionMs > machineTime)
+          keys.add(endedKey(parseRunKey(row.key), { closedAt, retentionMs }));
+      }
+    }
+    this.#renewed = { keys, readAt: scheduler.now() };
+    return keys;
   }
 
   /** Resolves with true if the command was committed. */

@@ -32,7 +32,7 @@ import type {
 } from "../../../api/typed-context.ts";
 import { InvalidArgumentError } from "../../../errors/index.ts";
 import { assertWellFormed } from "../../../model/base/names.ts";
-import type { ReplayRules } from "../../../model/base/replay-rules.ts";
+import { type ReplayRules, rulesAt, rulesOf } from "../../../model/base/replay-rules.ts";
 import { type Duration, timeToMs } from "../../../util/duration.ts";
 import { caught, type Logger } from "../../../util/logger.ts";
 import { hexOfId } from "../../../util/slab.ts";
@@ -284,6 +284,11 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   /** Internal: lets built-in workflows keep their earlier behaviour for runs that an earlier release started. */
   get replayRules(): ReplayRules {
     return this.#executor.call.rules;
+  }
+
+  /** Internal: the rules that all members support, as far as this node knows. */
+  get newestRules(): ReplayRules {
+    return rulesOf(rulesAt(this.#executor.owner.knownLevel ?? 0));
   }
 
   /** Internal: gives `durable` of raftwork/ai access to the engine. */
