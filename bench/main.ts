@@ -28,7 +28,7 @@ import { measureOldStore } from "./old-store.ts";
 import { measureOpening } from "./opening.ts";
 import { measurePage } from "./page.ts";
 import { measureQueued } from "./queued.ts";
-import { measureSchedules } from "./schedules.ts";
+import { measureScheduleDays, measureSchedules } from "./schedules.ts";
 import { measureSignals } from "./signals.ts";
 import { runSleepers } from "./sleepers.ts";
 import { measureStarts } from "./starts.ts";
@@ -63,6 +63,7 @@ Benchmarks (default: --workload W1 --nodes 1):
   --burst 500000                              that many sleeping runs that fall due together
   --starts 100000                             that many starts in bulk, on a node and from a client
   --schedules 1000                            creating and listing that many schedules
+  --schedule-days 5000                        five days of that many schedules, on virtual time
   --large-values 8                            steps that return that many MB, on three nodes
   --large-burst 8 [--postgres URL]            100 values of that many MiB at once, on three nodes
       [--of results|inputs|signals|catch-up]
@@ -114,6 +115,7 @@ const { values, positionals } = parseArgs({
     burst: { type: "string" },
     starts: { type: "string" },
     schedules: { type: "string" },
+    "schedule-days": { type: "string" },
     "large-values": { type: "string" },
     "large-burst": { type: "string" },
     of: { type: "string", default: "results" },
@@ -221,6 +223,7 @@ const SIZED = [
   { option: "burst", min: 100, measure: measureBurst },
   { option: "starts", min: 1000, measure: measureStarts },
   { option: "schedules", min: 1, measure: measureSchedules },
+  { option: "schedule-days", min: 1, measure: measureScheduleDays },
   { option: "large-values", min: 1, measure: measureLargeValues },
   { option: "large-burst", min: 1, measure: (size: number) => measureLargeBurst(size, values) },
   { option: "opening", min: 1, measure: measureOpening },
