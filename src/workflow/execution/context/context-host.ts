@@ -20,10 +20,11 @@ export interface ContextHost extends Pick<RunExecutor, Facts | Tables | Actions 
   readonly events: Pick<RunExecutor["events"], "now" | "historyBytes">;
   readonly inspector: Pick<RunExecutor["inspector"], "listenerFailed">;
   readonly pause: ReplaySafePause;
+  readonly owner: Pick<RunExecutor["owner"], "knownLevel">;
 }
 
 /** A graph also emits events on this node, and makes the leader defer its steps. */
 export interface GraphHost extends ContextHost, Pick<RunExecutor, "offerAgain" | "block"> {
   readonly progress: Pick<RunExecutor["progress"], "countGraphEvent">;
-  readonly owner: Pick<RunExecutor["owner"], "delay">;
+  readonly owner: Pick<RunExecutor["owner"], "knownLevel" | "delay">;
 }
