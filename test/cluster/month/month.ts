@@ -14,7 +14,7 @@ const START_MS = Date.UTC(2026, 0, 1);
 /** The documented default. No option sets it here. */
 const RETENTION_MS = 7 * DAY_MS;
 const LOWERED_RUNS_MAX = 100;
-/** Hourly reports take most of the test's time, but only with them does the schedule continue as new within the month. */
+/** Hourly reports take most of the test's time. */
 const REPORTS_PER_DAY = IS_FULL ? 24 : 2;
 /** The errors that the incidents cause, after the workflow id. */
 const EXPECTED_ERROR =
@@ -93,7 +93,7 @@ class Month {
           Math.ceil(1.03 * peak(3, "state", kind, unit)),
         );
     }
-    if (IS_FULL) expect(schedule.rows).toBeLessThan(peak(3, "state", "schedule", "rows") / 2);
+    expect(schedule.rows).toBeLessThan(150);
     // Snapshots are written every few days, and include the schedule's history.
     for (const table of Object.keys(this.#sizes[28].tables))
       expect(peak(4, "tables", table, "bytes"), `bytes of the table ${table}`).toBeLessThanOrEqual(
@@ -178,7 +178,7 @@ function nameOf({ workflowId, runNumber }: RunSummary): string {
   return `${workflowId} run ${runNumber}`;
 }
 
-/** A schedule continues as new after 500 starts, so its history does not follow the week. */
+/** A schedule continues as new after about ten starts, so its history does not follow the week. */
 function kindOf(key: string): string {
   return /^history\/[^/]*reports\0/.test(key) ? "schedule" : key.split("/")[0];
 }
