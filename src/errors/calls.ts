@@ -417,7 +417,7 @@ const JEST_HINT =
 const PARTS = {
   thread: ["the script of the Raft thread", BUNDLER_HINT],
   level: ["the native module of classic-level for this platform", BUNDLER_HINT],
-  superjson: ["the package superjson, for a value that is not plain JSON", JEST_HINT],
+  superjson: ["the package superjson, for an exact value in an HTTP request", JEST_HINT],
 } as const;
 
 /** A file that a node needs at run time is missing or cannot be loaded. */

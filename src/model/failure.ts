@@ -293,7 +293,7 @@ function ownFields(source: object): Record<string, unknown> {
     // A proxy that hides its keys has no fields.
   }
   for (const key of keys.slice(0, FIELDS_MAX)) {
-    if (SEPARATE_PROPERTIES.has(key) || key === "__proto__") continue;
+    if (SEPARATE_PROPERTIES.has(key)) continue;
     const value = read(source, key);
     if (value !== undefined) fields[key] = value;
   }

@@ -91,13 +91,13 @@ const richLeaf = fc.oneof(
   fc.constantFrom(/a/, /a\/b[/]\n/giu, /(?:)/, /\//y),
   fc.string().map((message) => new RangeError(message)),
 );
-const richKey = plainKey.filter((key) => !["__proto__", "constructor", "prototype"].includes(key));
+
 const rich = fc.letrec((tie) => ({
   value: fc.oneof(
     { maxDepth: 5 },
     richLeaf,
     fc.array(tie("value"), { maxLength: 5 }),
-    fc.array(fc.tuple(richKey, tie("value")), { maxLength: 5 }).map(Object.fromEntries),
+    fc.array(fc.tuple(plainKey, tie("value")), { maxLength: 5 }).map(Object.fromEntries),
     fc.array(fc.tuple(tie("value"), tie("value")), { maxLength: 4 }).map((list) => new Map(list)),
     fc.array(tie("value"), { maxLength: 4 }).map((list) => new Set(list)),
     fc
@@ -360,20 +360,6 @@ describe("values that would not survive the round trip are refused with their pa
       value: new Set([1, Symbol("x")]),
       path: "result.values()[1]",
       reason: "symbol",
-    },
-    {
-      name: "__proto__ beside a rich value",
-      value: JSON.parse('{"a":{"__proto__":1}}', (key, value: unknown) =>
-        key === "" ? [value, 1n] : value,
-      ),
-      path: "result[0].a.__proto__",
-      reason: "rich",
-    },
-    {
-      name: "constructor beside a rich value",
-      value: { constructor: 1, at: 1n },
-      path: "result.constructor",
-      reason: "rich",
     },
     { name: "a proxy that throws", value: throwing, path: "result", reason: "reading it threw" },
   ])("$name", ({ value, path, reason }) => {

@@ -320,7 +320,6 @@ describe("errors inside values are restored like thrown errors", () => {
         return Object.defineProperty({}, "body", { get, enumerable: true });
       },
     },
-    { name: "a key of prototypes", fields: () => ({ prototype: 1, deep: { constructor: 1 } }) },
   ])("without $name", ({ fields }) => {
     const error = new DeclinedError("no", { cause: () => 1 });
     Object.defineProperties(error, Object.getOwnPropertyDescriptors(fields()));

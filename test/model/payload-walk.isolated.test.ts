@@ -1,14 +1,20 @@
-// Goal: the fast walk changes no result. Method: random values are encoded with it and without it, when the exact walk and superjson do all
-// the work; the bytes, the decoded copies and the errors must be equal.
+// Goal: the fast walk changes no result. Method: random values are encoded with it and without it, when the exact walk checks and copies
+// them; the bytes, the decoded copies and the errors must be equal. Earlier releases write and read with superjson, which is the oracle.
 import { isDeepStrictEqual } from "node:util";
 import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
-import { afterEach, expect, onTestFinished, test, vi } from "vitest";
-import { decodeLeniently, encodeChecked } from "../../src/model/values/payload-codec.ts";
-import { NESTING_MAX } from "../../src/model/values/payload-copy.ts";
+import { SuperJSON } from "superjson";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import {
+  decodeLeniently,
+  encodeChecked,
+  encodePayload,
+} from "../../src/model/values/payload-codec.ts";
+import { exactCopy, NESTING_MAX, StoredForm } from "../../src/model/values/payload-copy.ts";
 import { writtenFast } from "../../src/model/values/payload-walk.ts";
 import { EncodedInstance, valueTypes } from "../../src/model/values/value-types.ts";
 import { cases } from "../support/suite.ts";
+import { decodedBy010 } from "./decoder-0.1.0.ts";
 
 const fastWalk = vi.hoisted(() => ({ isOn: true }));
 vi.mock(import("../../src/model/values/payload-walk.ts"), async (original) => {
@@ -25,6 +31,58 @@ afterEach(() => {
 });
 
 const LIMIT_BYTES = 1_048_576;
+const OPTIONS = { field: "result", limitBytes: LIMIT_BYTES };
+
+let encodings = 0;
+class Box {
+  readonly inner: unknown;
+  constructor(inner: unknown) {
+    this.inner = inner;
+  }
+  open(): unknown {
+    encodings += 1;
+    return this.inner;
+  }
+}
+beforeEach(() => {
+  valueTypes.set("Box", {
+    name: "Box",
+    is: (value) => value instanceof Box,
+    encode: (box) => (box as Box).open(),
+    decode: (inner) => new Box(inner),
+  });
+});
+
+/** Serializes with superjson. The keys that it refuses are disguised meanwhile. */
+function textOfSuperjson(value: unknown): string {
+  const rich = new SuperJSON();
+  const forms = new Map<unknown, string>();
+  for (const name of ["bytes", "error", "instance"]) {
+    const isApplicable = (part: unknown): part is object => forms.get(part) === name;
+    const serialize = (part: object) => part.valueOf() as string;
+    rich.registerCustom({ isApplicable, serialize, deserialize: Object }, name);
+  }
+  const prepared = (part: unknown): unknown => {
+    if (typeof part !== "object" || part === null || part instanceof Date) return part;
+    if (Array.isArray(part)) return part.map(prepared);
+    if (part instanceof Set) return new Set([...part].map(prepared));
+    if (part instanceof Map) return new Map([...part].map(prepared) as Entries);
+    if (part instanceof StoredForm) {
+      if (part.type === "URL") return LINK;
+      if (part.type === "regexp") return PATTERN;
+      const form: unknown = Object(prepared(part.stored));
+      forms.set(form, part.type);
+      return form;
+    }
+    const disguised = (key: string) => (KEYS.includes(key) ? `<disguised>${key}` : key);
+    return Object.fromEntries(
+      Object.entries(part).map(([key, one]) => [disguised(key), prepared(one)]),
+    );
+  };
+  const { json, meta } = rich.serialize(prepared(exactCopy(value, OPTIONS).copy));
+  const whole = meta?.values ? { json, meta: { values: meta.values, v: meta.v } } : json;
+  return JSON.stringify(whole).replaceAll("<disguised>", "");
+}
 
 class Row {
   readonly id = 1;
@@ -61,12 +119,17 @@ function nested(depth: number, core: unknown): unknown {
 
 function objectsIn(value: unknown): object[] {
   if (typeof value !== "object" || value === null) return [];
+  if (value instanceof Map || value instanceof Set) return [value, ...objectsIn([...value])];
   return [value, ...(ArrayBuffer.isView(value) ? [] : Object.values(value).flatMap(objectsIn))];
 }
 
 type Entries = [string, unknown][];
 
+const KEYS = ["__proto__", "constructor", "prototype"];
+const LINK = new URL("https://example.com/a b");
+const PATTERN = /a\/[/]/gu;
 const ordinaryKey = fc.oneof(
+  fc.constantFrom(...KEYS),
   fc.constantFrom("a", "b", "", ".", "a.b", "\\", "a\\.b", "\\\\.", '"', "\n", "é", "\ud800", "$&"),
   fc.constantFrom("0", "1", "2", "10", "01", "-1", "1.5", "1e3", "4294967294", "4294967295"),
   fc.constantFrom("toString", "toJSON", "length", "json", "meta", "raftwork:type"),
@@ -79,6 +142,7 @@ const date = fc.oneof(
 const ordinaryLeaf = fc.oneof(
   fc.constantFrom(null, true, "", "é\udc00", undefined, -0, Number.NaN, Infinity, -Infinity),
   fc.constant(undefined),
+  fc.constantFrom(LINK, PATTERN),
   fc.string(),
   fc.double(),
   fc.bigInt(),
@@ -112,6 +176,12 @@ function valuesOf(leaf: fc.Arbitrary<unknown>, key: fc.Arbitrary<string>): fc.Ar
         items.map((list) => Rows.from(list)),
         tie("value").map((shared) => [shared, { shared }]),
         entries.map(Object.fromEntries),
+        items.map((list) => new Set(list)),
+        fc
+          .array(fc.tuple(fc.oneof(key, tie("value")), tie("value")), { maxLength: 2 })
+          .map((pairs) => new Map(pairs)),
+        tie("value").map((inner) => new Box(inner)),
+        tie("value").map((detail) => Object.assign(new TypeError("x"), { stack: "", detail })),
         fc.tuple(entries, fc.constantFrom(...OBJECT_FORMS)).map(([list, form]) => form(list)),
       ),
     };
@@ -146,18 +216,19 @@ const UNUSUAL: unknown[] = [
 const unusualLeaf = fc.nat(UNUSUAL.length - 1).map((at) => UNUSUAL[at]);
 const anything = valuesOf(
   fc.oneof({ arbitrary: ordinaryLeaf, weight: 8 }, { arbitrary: unusualLeaf, weight: 1 }),
-  fc.oneof(
-    { arbitrary: ordinaryKey, weight: 20 },
-    { arbitrary: fc.constantFrom("__proto__", "constructor", "prototype"), weight: 1 },
-  ),
+  ordinaryKey,
 );
 
 test("ordinary data takes the fast walk, which writes superjson's bytes and shares no object (SEED=46)", () => {
   const property = fc.property(ordinary, (value) => {
     expectSameOutcome(value);
-    const written = writtenFast(value, LIMIT_BYTES);
-    expect(written).not.toBeNull();
-    const [own, copies] = [new Set(objectsIn(value)), objectsIn(written?.copy)];
+    encodings = 0;
+    const checked = encodeChecked(value, OPTIONS);
+    const text = Buffer.from(checked.payload.subarray(1)).toString();
+    expect(encodings).toBe(text.split('"raftwork:type":"Box"').length - 1);
+    expect(text).toBe(textOfSuperjson(value));
+    expect(writtenFast(value, LIMIT_BYTES)?.text).toBe(text);
+    const [own, copies] = [new Set(objectsIn(value)), objectsIn(checked.value)];
     expect(new Set(copies.filter((copy) => !own.has(copy))).size).toBe(copies.length);
   });
   fc.assert(property, { seed: 46, numRuns: cases(2000) });
@@ -198,8 +269,22 @@ test.each([false, true])("registered types apply as without it, always: %s (SEED
 });
 
 test("the limit on nesting is the same for every kind of leaf", () => {
-  for (const core of [undefined, 1n, new Date(0), Buffer.from("x"), new Row()]) {
-    for (const more of [-1, 0, 1]) expectSameOutcome(nested(NESTING_MAX + more, core));
+  const containers = [
+    new Map([[{}, 1]]),
+    new Set([{}]),
+    new Box({}),
+    new Error("x", { cause: {} }),
+  ];
+  for (const core of [
+    undefined,
+    1n,
+    new Date(0),
+    Buffer.from("x"),
+    new Row(),
+    LINK,
+    ...containers,
+  ]) {
+    for (const more of [-2, -1, 0, 1]) expectSameOutcome(nested(NESTING_MAX + more, core));
   }
 });
 
@@ -207,4 +292,18 @@ test("dates of fake timers take the fast walk", () => {
   vi.useFakeTimers({ now: 5 });
   expectSameOutcome({ at: new Date() });
   expect(writtenFast({ at: new Date() }, LIMIT_BYTES)?.text).toContain("00:00:00.005Z");
+});
+
+test("an earlier release reads the same value, or refuses a rich one below a key of prototypes (SEED=50)", () => {
+  const values = valuesOf(fc.constantFrom(1, undefined, new Date(0), LINK, PATTERN), ordinaryKey);
+  const property = fc.property(values, (value) => {
+    const payload = encodePayload(value, OPTIONS);
+    const [, paths = ""] = Buffer.from(payload).toString().split(',"meta":{"values":');
+    // That decoder has no registered types.
+    if (paths.includes('"instance"')) return;
+    if (KEYS.some((key) => paths.includes(key)))
+      expect(() => decodedBy010(payload)).toThrow("not allowed");
+    else expect(isDeepStrictEqual(decodedBy010(payload), decodeLeniently(payload, ""))).toBe(true);
+  });
+  fc.assert(property, { seed: 50, numRuns: cases(500) });
 });

@@ -1,5 +1,5 @@
 /** Goal: users' tests work with the usual runners, configured as in docs/guide/projects.md. */
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, test } from "vitest";
 import { Project } from "./project.ts";
 
 let project: Project;
@@ -68,25 +68,12 @@ test("a run survives its leader", async () => {
 
 const RICH = 'new Map([["since", new Date(0)], ["cents", 100n]])';
 
-test("Jest with CommonJS needs no configuration while values are plain JSON", async () => {
+test("Jest with CommonJS needs no configuration, also for values beyond JSON", async () => {
   await project.write({
     "plain/jest.config.cjs": 'module.exports = { transform: { "\\\\.ts$": "@swc/jest" } };',
-    "plain/plain.test.ts": userTest("", '{ name: "Ada" }', "expect", "jest.useFakeTimers();"),
+    "plain/plain.test.ts": userTest("", RICH, "expect", "jest.useFakeTimers();"),
   });
   await project.run("jest", "--rootDir", "plain", "--config", "plain/jest.config.cjs");
-}, 120_000);
-
-test("Jest with CommonJS supports every value with one more line, which the error names if it is missing", async () => {
-  const line = 'transformIgnorePatterns: ["/node_modules/(?!(superjson|copy-anything|is-what)/)"]';
-  const transform = 'transform: { "\\\\.[jt]s$": "@swc/jest" }';
-  await project.write({
-    "rich/jest.config.cjs": `module.exports = { ${transform}, ${line} };`,
-    "rich/without.config.cjs": `module.exports = { ${transform} };`,
-    "rich/rich.test.ts": userTest("", RICH, "expect"),
-  });
-  const args = ["--rootDir", "rich", "--forceExit", "--config"];
-  await project.run("jest", ...args, "rich/jest.config.cjs");
-  await expect(project.run("jest", ...args, "rich/without.config.cjs")).rejects.toThrow(line);
 }, 120_000);
 
 /** A test of the guard with fake timers, which come before or after the runtime opens and go before or after it closes. */

@@ -3,15 +3,13 @@
  *
  * The first byte is the format: 0 for plain JSON, 1 for superjson, which covers Date, Map, Set, BigInt, URL, RegExp, bytes, built-in
  * errors, undefined, NaN, the infinities, -0 and registered types. A walk over the value picks the format and rejects everything else
- * with its path, because superjson would silently flatten, drop or accept most of it. Ordinary data is written in superjson's form by that
- * walk itself (payload-walk.ts), several times as fast.
+ * with its path. That walk writes superjson's form itself (payload-walk.ts), and payload-revival.ts reads it.
  *
  * As with JSON and structuredClone, non-enumerable fields and symbol keys are omitted, and getters are read.
  *
  * Caveats: an object that occurs twice in a value is decoded as two objects. An object without a prototype gets Object's. RegExp.lastIndex
  * is not preserved.
  */
-import type { SuperJSON, SuperJSONResult } from "superjson";
 import {
   MalformedBytesError,
   PackageIncompleteError,
@@ -19,24 +17,16 @@ import {
   TypeNotRegisteredError,
 } from "../../errors/index.ts";
 import { BRIEF, utf8Length } from "../../util/slab.ts";
-import { type ErrorParts, reviveError } from "./error-revival.ts";
-import { loadSuperjson } from "./load-superjson.cjs";
+import type { PayloadOptions } from "./payload-copy.ts";
+import { type Reviver, reviveRich } from "./payload-revival.ts";
 import {
-  bytesOfText,
-  exactCopy,
-  isErrorParts,
-  isTypeParts,
-  type PayloadOptions,
-  WrittenBytes,
-} from "./payload-copy.ts";
-import { NOT_PLAIN, type Written, writtenFast } from "./payload-walk.ts";
-import {
-  EncodedInstance,
-  reviveInstance,
-  TYPE_KEY,
-  type TypeParts,
-  valueTypes,
-} from "./value-types.ts";
+  hasPrototypePath,
+  restored,
+  type Written,
+  writtenExactly,
+  writtenFast,
+} from "./payload-walk.ts";
+import { EncodedInstance, reviveInstance, TYPE_KEY, valueTypes } from "./value-types.ts";
 
 export type { PayloadOptions };
 
@@ -44,7 +34,11 @@ const FORMAT_PLAIN = 0;
 const FORMAT_RICH = 1;
 
 /** The superjson encoding of undefined, which many steps return. */
-const UNDEFINED_TEXT = '{"json":null,"meta":{"values":["undefined"],"v":1}}';
+const UNDEFINED: Written = {
+  rich: { key: "", annotation: '["undefined"]', value: undefined, form: null, count: 1 },
+  text: '{"json":null,"meta":{"values":["undefined"],"v":1}}',
+  copy: null,
+};
 
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
@@ -59,23 +53,25 @@ const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
  * @throws {PayloadTooLargeError} if the result is larger than `limitBytes`.
  */
 export function encodePayload(value: unknown, options: PayloadOptions): Uint8Array {
-  const { isRich, text } = written(value, options);
-  return toBytes(isRich, text, options);
+  const { rich, text } = written(value, options);
+  return toBytes(rich !== null, text, options);
 }
 
 /**
- * Encodes a value together with notes. {@link decodePayload} ignores the notes, in every version.
+ * Encodes the fields of a failure together with notes. {@link decodePayload} ignores the notes, in every version. Returns null for fields
+ * that 0.5.0 cannot decode: its nodes would continue the run with an error that has no fields at all.
  * @throws as {@link encodePayload}.
  */
 export function encodeWithNotes(
   value: unknown,
   notes: readonly string[],
   options: PayloadOptions,
-): Uint8Array {
-  const { isRich, text } = written(value, options);
-  if (notes.length === 0) return toBytes(isRich, text, options);
-  const rich = isRich ? text : `{"json":${text}}`;
-  return toBytes(true, `${rich.slice(0, -1)},"notes":${JSON.stringify(notes)}}`, options);
+): Uint8Array | null {
+  const { rich, text } = written(value, options);
+  if (hasPrototypePath(rich)) return null;
+  if (notes.length === 0) return toBytes(rich !== null, text, options);
+  const whole = rich === null ? `{"json":${text}}` : text;
+  return toBytes(true, `${whole.slice(0, -1)},"notes":${JSON.stringify(notes)}}`, options);
 }
 
 /** Returns the notes of a payload; none if it has no readable ones. */
@@ -92,9 +88,9 @@ export function notesOf(bytes: Uint8Array): readonly string[] {
 /** Returns true if the bytes are those of `undefined`. */
 export function isUndefinedPayload(bytes: Uint8Array): boolean {
   return (
-    bytes.length === 1 + UNDEFINED_TEXT.length &&
+    bytes.length === 1 + UNDEFINED.text.length &&
     bytes[0] === FORMAT_RICH &&
-    decoder.decode(bytes.subarray(1)) === UNDEFINED_TEXT
+    decoder.decode(bytes.subarray(1)) === UNDEFINED.text
   );
 }
 
@@ -112,24 +108,23 @@ interface CheckedPayload {
  * @throws as {@link encodePayload}, and {MalformedBytesError} if the payload cannot be decoded.
  */
 export function encodeChecked(value: unknown, options: PayloadOptions): CheckedPayload {
-  const { isRich, text, copy } = written(value, options);
-  const payload = toBytes(isRich, text, options);
-  if (copy !== NOT_PLAIN) return { payload, value: copy };
-  const decoded = decodeLeniently(payload, options.field);
-  return { payload, value: decoded, lacksType: missingTypes.has(decoded as object) };
+  const { rich, text, copy } = written(value, options);
+  const payload = toBytes(rich !== null, text, options);
+  if (value === undefined) return { payload, value };
+  try {
+    return { payload, value: rich === null ? copy : restored(copy, rich, defaultReviver) };
+  } catch {
+    // A type is missing, or its `decode` threw.
+    const decoded = decodeLeniently(payload, options.field);
+    return { payload, value: decoded, lacksType: missingTypes.has(decoded as object) };
+  }
 }
 
 function written(value: unknown, options: PayloadOptions): Written {
-  if (value === undefined) return { isRich: true, text: UNDEFINED_TEXT, copy: undefined };
-  const fast = writtenFast(value, options.limitBytes);
-  if (fast !== null) {
-    // A process that cannot load the decoder must not store the value.
-    if (fast.isRich) richJson();
-    return fast;
-  }
-  const { isRich, copy } = exactCopy(value, options);
-  if (isRich) return { isRich, text: richTextOf(copy), copy: NOT_PLAIN };
-  return { isRich, text: JSON.stringify(copy), copy };
+  if (value === undefined) return UNDEFINED;
+  return (
+    writtenFast(value, options.limitBytes, options.ignoresTypes) ?? writtenExactly(value, options)
+  );
 }
 
 /**
@@ -150,8 +145,8 @@ export function decodePayload(
   try {
     const text = decoder.decode(bytes.subarray(1));
     if (format === FORMAT_PLAIN) return JSON.parse(text);
-    if (text === UNDEFINED_TEXT) return undefined;
-    return richValueOf(text, revive);
+    if (text === UNDEFINED.text) return undefined;
+    return reviveRich(JSON.parse(text), revive);
   } catch (cause) {
     if (cause instanceof PackageIncompleteError) throw cause;
     if (cause instanceof TypeNotRegisteredError) throw cause;
@@ -159,12 +154,6 @@ export function decodePayload(
     throw new MalformedBytesError({ field, expected: "a payload", found }, { cause });
   }
 }
-
-/** Turns the stored form of an instance into a value. */
-type Reviver = (parts: TypeParts) => unknown;
-
-/** The reviver of the payload that is being decoded. superjson passes no argument on. */
-let reviver: Reviver = reviveInstance;
 
 let defaultReviver: Reviver = reviveInstance;
 
@@ -176,16 +165,6 @@ export function withoutTypes<T>(work: () => T): T {
     return work();
   } finally {
     defaultReviver = outer;
-  }
-}
-
-function richValueOf(text: string, revive: Reviver): unknown {
-  const outer = reviver;
-  reviver = revive;
-  try {
-    return richJson().deserialize(checkedRich(JSON.parse(text)), { inPlace: true });
-  } finally {
-    reviver = outer;
   }
 }
 
@@ -230,28 +209,6 @@ export function decodeWithoutTypes(bytes: Uint8Array, field: string): unknown {
   return decodePayload(bytes, field, (parts) => new EncodedInstance(parts));
 }
 
-/**
- * Checks that the annotations are a tree. superjson does not, and recurses into the characters of a string until the stack overflows.
- * @throws {TypeError} if they are not.
- */
-function checkedRich(parsed: unknown): SuperJSONResult {
-  if (typeof parsed !== "object" || parsed === null)
-    throw new TypeError("a rich value is an object");
-  const { meta } = parsed as Partial<SuperJSONResult>;
-  if (typeof meta === "object" && meta !== null) checkAnnotations(meta.values);
-  return parsed as SuperJSONResult;
-}
-
-/** A leaf is an array of the annotation and an optional subtree. Every other node is an object of trees. */
-function checkAnnotations(tree: unknown): void {
-  if (tree === undefined) return;
-  if (typeof tree !== "object" || tree === null) throw new TypeError("annotations are no tree");
-  const below: unknown = Array.isArray(tree) ? (tree as unknown[])[1] : tree;
-  if (below === undefined) return;
-  if (typeof below !== "object" || below === null) throw new TypeError("annotations are no tree");
-  for (const subtree of Object.values(below)) checkAnnotations(subtree);
-}
-
 function toBytes(isRich: boolean, text: string, options: PayloadOptions): Uint8Array {
   const { limitBytes } = options;
   const size = 1 + utf8Length(text);
@@ -262,66 +219,4 @@ function toBytes(isRich: boolean, text: string, options: PayloadOptions): Uint8A
   piece.byte(isRich ? FORMAT_RICH : FORMAT_PLAIN);
   piece.text(text, size - 1);
   return piece.finish();
-}
-
-function richTextOf(value: unknown): string {
-  const { json, meta } = richJson().serialize(value);
-  // Omit referential equalities: plain JSON does not preserve them either.
-  const { values, v } = meta ?? {};
-  return JSON.stringify({ json, meta: { values, v } });
-}
-
-// Serializes values that JSON does not support, using superjson with custom forms for bytes and errors.
-
-let instance: SuperJSON | null = null;
-
-/**
- * Returns a private superjson instance, so that types that users register with theirs never reach
- * the log.
- * @throws {PackageIncompleteError} if it fails to load, as under Jest.
- */
-function richJson(): SuperJSON {
-  instance ??= newRichJson();
-  return instance;
-}
-
-// superjson types the parts of an error or an instance as JSON, but it recurses into them, so they may be rich values.
-type WrittenParts = { [key: string]: never };
-
-function newRichJson(): SuperJSON {
-  const rich = newInstance();
-  rich.registerCustom<WrittenBytes, string>(
-    {
-      isApplicable: (value): value is WrittenBytes => value instanceof WrittenBytes,
-      serialize: ({ text }) => text,
-      deserialize: (text) => bytesOfText(text) as unknown as WrittenBytes,
-    },
-    "bytes",
-  );
-  rich.registerCustom<ErrorParts, WrittenParts>(
-    {
-      isApplicable: isErrorParts,
-      serialize: (parts) => parts as unknown as WrittenParts,
-      deserialize: (parts) => reviveError(parts as unknown as ErrorParts) as unknown as ErrorParts,
-    },
-    "error",
-  );
-  rich.registerCustom<TypeParts, WrittenParts>(
-    {
-      isApplicable: isTypeParts,
-      serialize: (parts) => parts as unknown as WrittenParts,
-      deserialize: (parts) => reviver(parts as unknown as TypeParts) as TypeParts,
-    },
-    "instance",
-  );
-  return rich;
-}
-
-function newInstance(): SuperJSON {
-  try {
-    const { SuperJSON } = loadSuperjson();
-    return new SuperJSON();
-  } catch (cause) {
-    throw new PackageIncompleteError({ missing: "superjson", cause });
-  }
 }

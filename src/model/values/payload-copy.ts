@@ -1,5 +1,5 @@
 /**
- * The exact walk, for values that the fast walk (payload-walk.ts) does not handle. It makes the copy that is serialized, or throws with the path
+ * The exact walk, for the parts that the fast walk (payload-walk.ts) does not handle. It makes the copy that is serialized, or throws with the path
  * of the part that would not survive the round trip. Also classifies objects, and encodes byte arrays.
  *
  * The copy has only data properties and objects of this realm's classes. Getters, proxies and objects of other realms are read once, and
@@ -20,13 +20,7 @@ import {
   fieldKeysOf,
   SEPARATE_PROPERTIES,
 } from "./error-revival.ts";
-import {
-  EncodedInstance,
-  findType,
-  TYPE_KEY,
-  type TypeParts,
-  type ValueType,
-} from "./value-types.ts";
+import { EncodedInstance, findType, TYPE_KEY, type ValueType } from "./value-types.ts";
 
 /** Maximum nesting depth of containers. */
 export const NESTING_MAX = 64;
@@ -48,42 +42,49 @@ interface ExactCopy {
   /** True if it is more than plain JSON. */
   readonly isRich: boolean;
   readonly copy: unknown;
+  /** Bytes that count towards the limit. */
+  readonly bytes: number;
+  /** True if it has one of `PROTOTYPE_KEYS` outside of errors. */
+  readonly hasPrototypeKey: boolean;
 }
 
 /**
- * Copies a value for serialization.
+ * Copies a value for serialization. `depth` is the number of containers around it.
  * @throws {UnserializableValueError} with the path of a part that would not survive the round trip, or that threw when read.
  * @throws {PayloadTooLargeError} if it certainly needs more than `limitBytes`.
  */
-export function exactCopy(value: unknown, options: PayloadOptions): ExactCopy {
-  return new Copying(options).copy(value);
+export function exactCopy(value: unknown, options: PayloadOptions, depth = 0): ExactCopy {
+  return new Copying(options, depth).copy(value);
 }
 
-/** Represents bytes in a copy. */
-export class WrittenBytes {
-  readonly text: string;
+/** The rich types that are stored in another form, each with its annotation as JSON. */
+export const ANNOTATIONS = {
+  map: '"map"',
+  set: '"set"',
+  URL: '"URL"',
+  regexp: '"regexp"',
+  bytes: '["custom","bytes"]',
+  error: '["custom","error"]',
+  instance: '["custom","instance"]',
+} as const;
 
-  constructor(text: string) {
-    this.text = text;
+/** Represents a rich value in a copy. */
+export class StoredForm {
+  readonly type: keyof typeof ANNOTATIONS;
+  readonly stored: unknown;
+
+  constructor(type: StoredForm["type"], stored: unknown) {
+    this.type = type;
+    this.stored = stored;
   }
 }
 
-const errorParts = new WeakSet<object>();
-
-/** True for the parts that represent an error in a copy. */
-export function isErrorParts(value: unknown): value is ErrorParts {
-  return typeof value === "object" && value !== null && errorParts.has(value);
-}
-
-const typeParts = new WeakSet<object>();
-
-/** True for the parts that represent an instance of a registered type in a copy. */
-export function isTypeParts(value: unknown): value is TypeParts {
-  return isObject(value) && typeParts.has(value);
-}
-
-/** Keys that could reach a prototype when rich values are deserialized. */
-const PROTOTYPE_KEYS: ReadonlySet<PropertyKey> = new Set(["__proto__", "constructor", "prototype"]);
+/** Releases up to 0.5.0 store no rich value together with these keys, and decode none below them. */
+export const PROTOTYPE_KEYS: ReadonlySet<PropertyKey> = new Set([
+  "__proto__",
+  "constructor",
+  "prototype",
+]);
 
 /** Marks a part of an error that is omitted. */
 const LEFT_OUT: unique symbol = Symbol("left out");
@@ -104,10 +105,11 @@ class Copying {
   #ignoresTypes: boolean;
   /** Total length of the keys from the enclosing rich value to the current position. They are written again with each rich value. */
   #keysLength = 0;
-  /** Path of the first key that is not allowed together with a rich value. */
-  #prototypeKeyAt: string | null = null;
+  #hasPrototypeKey = false;
+  readonly #depthMax: number;
 
-  constructor(options: PayloadOptions) {
+  constructor(options: PayloadOptions, depth: number) {
+    this.#depthMax = NESTING_MAX - depth;
     this.#options = options;
     this.#left = options.limitBytes;
     this.#path = [options.field];
@@ -127,13 +129,8 @@ class Copying {
         cause,
       });
     }
-    if (this.#isRich && this.#prototypeKeyAt !== null) {
-      throw new UnserializableValueError({
-        path: this.#prototypeKeyAt,
-        reason: "the keys __proto__, constructor and prototype cannot stand beside rich values",
-      });
-    }
-    return { isRich: this.#isRich, copy };
+    const bytes = this.#options.limitBytes - this.#left;
+    return { isRich: this.#isRich, copy, bytes, hasPrototypeKey: this.#hasPrototypeKey };
   }
 
   get #pathText(): string {
@@ -165,7 +162,7 @@ class Copying {
 
   #copiedObject(value: object): unknown {
     if (this.#ancestors.includes(value)) this.#refuse("a cycle: the value contains itself");
-    if (this.#ancestors.length >= NESTING_MAX) this.#refuse(`nested deeper than ${NESTING_MAX}`);
+    if (this.#ancestors.length >= this.#depthMax) this.#refuse(`nested deeper than ${NESTING_MAX}`);
     this.#ancestors.push(value);
     const keysLength = this.#keysLength;
     const name = decodedClass(value);
@@ -189,14 +186,16 @@ class Copying {
     if (name === null && errorClassBack(value) === null) return type;
     // Registering a type does not change how a value is stored that needs none.
     try {
-      exactCopy(value, { field: "", limitBytes: this.#options.limitBytes, ignoresTypes: true });
-      return undefined;
+      const options = { field: "", limitBytes: this.#options.limitBytes, ignoresTypes: true };
+      const { isRich, hasPrototypeKey } = exactCopy(value, options);
+      // Programs written for 0.5.0, where such a value needs its type, rely on getting their class back.
+      return isRich && hasPrototypeKey ? type : undefined;
     } catch (error) {
       return error instanceof UnserializableValueError ? type : undefined;
     }
   }
 
-  #copiedInstance(value: object, type: Encoder): TypeParts {
+  #copiedInstance(value: object, type: Encoder): StoredForm {
     this.#takeRich();
     this.#keysLength = 0;
     this.#take(type.name.length);
@@ -204,8 +203,7 @@ class Copying {
     const encoded = unguarded(() => type.encode(value));
     const parts = { [TYPE_KEY]: type.name, value: this.#copied(encoded) };
     this.#path.pop();
-    typeParts.add(parts);
-    return parts;
+    return new StoredForm("instance", parts);
   }
 
   #copiedItems(value: readonly unknown[]): unknown[] {
@@ -224,7 +222,7 @@ class Copying {
   #copiedFields(value: object): Record<string, unknown> {
     const copy: Record<string, unknown> = {};
     for (const key of Object.keys(value)) {
-      if (PROTOTYPE_KEYS.has(key)) this.#prototypeKeyAt ??= this.#pathText + step(key);
+      this.#hasPrototypeKey ||= PROTOTYPE_KEYS.has(key);
       this.#take(key.length);
       this.#keysLength += key.length;
       setField(copy, key, this.#copiedPart(value, key, step(key)));
@@ -241,7 +239,7 @@ class Copying {
     if (name !== null && isBytes(value, name)) {
       // Extra properties are not checked, because that would create a string for every index.
       this.#take(value.byteLength);
-      return new WrittenBytes(textOfBytes(value, name));
+      return new StoredForm("bytes", textOfBytes(value, name));
     }
     const copy = this.#copiedBuiltIn(value, name);
     if (copy === null) return this.#refuse(describeRefused(value));
@@ -263,13 +261,13 @@ class Copying {
       case "RegExp": {
         const { source, flags } = value as RegExp;
         this.#take(source.length);
-        return new RegExp(source, flags);
+        return new StoredForm("regexp", String(new RegExp(source, flags)));
       }
       case "URL": {
         const { href } = value as URL;
         if (!URL.canParse(href)) this.#refuse("a URL that cannot be read again");
         this.#take(href.length);
-        return new URL(href);
+        return new StoredForm("URL", new URL(href).href);
       }
       default:
         return null;
@@ -295,7 +293,7 @@ class Copying {
     }
   }
 
-  #copiedError(error: Error, own: string): ErrorParts {
+  #copiedError(error: Error, own: string): StoredForm {
     // An error keeps the same parts, whether it is thrown or is in a value.
     const ignoredTypes = this.#ignoresTypes;
     this.#ignoresTypes = true;
@@ -317,14 +315,13 @@ class Copying {
       ...(cause === LEFT_OUT ? null : { cause }),
     };
     this.#ignoresTypes = ignoredTypes;
-    errorParts.add(parts);
-    return parts;
+    return new StoredForm("error", parts);
   }
 
   #copiedErrorFields(error: Error): Record<string, unknown> {
     const copy: Record<string, unknown> = {};
     for (const key of fieldKeysOf(error)) {
-      if (SEPARATE_PROPERTIES.has(key) || PROTOTYPE_KEYS.has(key)) continue;
+      if (SEPARATE_PROPERTIES.has(key)) continue;
       this.#take(key.length);
       this.#keysLength += key.length;
       const part = this.#copiedIfPossible(error, key);
@@ -344,17 +341,17 @@ class Copying {
       this.#ancestors.length,
       this.#keysLength,
     ];
-    const prototypeKeyAt = this.#prototypeKeyAt;
+    const hadPrototypeKey = this.#hasPrototypeKey;
     try {
-      const copy = this.#copiedPart(error, key, step(key));
-      if (this.#prototypeKeyAt === prototypeKeyAt) return copy;
+      return this.#copiedPart(error, key, step(key));
     } catch (cause) {
       if (cause instanceof PayloadTooLargeError) throw cause;
+    } finally {
+      this.#hasPrototypeKey = hadPrototypeKey;
     }
     this.#path.length = pathLength;
     this.#ancestors.length = depth;
     this.#keysLength = keysLength;
-    this.#prototypeKeyAt = prototypeKeyAt;
     return LEFT_OUT;
   }
 
@@ -492,7 +489,8 @@ function classOf(value: object): string {
     : "without a name";
 }
 
-function isObject(value: unknown): value is object {
+/** True for any object but a function. */
+export function isObject(value: unknown): value is object {
   return typeof value === "object" && value !== null;
 }
 

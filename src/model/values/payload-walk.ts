@@ -1,31 +1,39 @@
 /**
  * The fast walk over a value, which checks, copies and annotates ordinary data in one pass: JSON, undefined, dates, bytes, BigInt, the
- * numbers that JSON lacks, and instances that are stored as plain data, such as database rows.
+ * numbers that JSON lacks, maps, sets, registered types, and instances that are stored as plain data, such as database rows. For any other
+ * part it calls the exact walk (payload-copy.ts), and goes through that copy.
  *
- * Invariants: it writes the same text as superjson does for the result of `exactCopy` (payload-copy.ts), and it refuses nothing: every other
- * value goes to that walk, which has the error messages. Both walks count the same lower bound of the encoded size, so a small value that
- * references one large part many times costs no more work than the limit allows.
+ * Invariants: it writes the same text as superjson. It gives up only on a value that the exact walk, which has the error messages, or the
+ * limit refuses; so a type's `encode` is called once for each stored instance. Both walks count a lower bound of the encoded size, so a
+ * small value that references one large part many times costs no more work than the limit allows.
  */
+import { unguarded } from "../../util/async-context.ts";
+import { errorClassBack } from "./error-revival.ts";
 import {
-  bytesOfText,
+  ANNOTATIONS,
   decodedClass,
   digitsMinOf,
+  exactCopy,
   isBytes,
   NESTING_MAX,
+  type PayloadOptions,
+  PROTOTYPE_KEYS,
+  StoredForm,
   setField,
   textOfBytes,
 } from "./payload-copy.ts";
-import { EncodedInstance, findType } from "./value-types.ts";
+import { type Reviver, reviveAs } from "./payload-revival.ts";
+import { EncodedInstance, findType, TYPE_KEY } from "./value-types.ts";
 
 /** Returned for a value that needs the exact walk. */
 export const NOT_PLAIN: unique symbol = Symbol("not plain");
 
 /** A value serialized as text. */
 export interface Written {
-  /** True for superjson's form, false for plain JSON. */
-  readonly isRich: boolean;
+  /** Null for plain JSON. Otherwise the text has superjson's form. */
+  readonly rich: RichPart | null;
   readonly text: string;
-  /** The decoded value of the text; NOT_PLAIN if that requires parsing it. */
+  /** The value as JSON, which {@link restored} turns into the decoded value. */
   readonly copy: unknown;
 }
 
@@ -37,17 +45,20 @@ interface RichPart {
   readonly annotation: string | RichPart[];
   /** The decoded value of a leaf. */
   readonly value: unknown;
+  /** Set instead of `value` for a leaf that is rebuilt from its stored form, which may have rich parts of its own. */
+  readonly form: { readonly type: StoredForm["type"]; readonly inner: RichPart | null } | null;
   /** Number of leaves. */
   readonly count: number;
 }
 
 interface Walk {
-  readonly isOnlyPlain: boolean;
+  /** Plain JSON only, also rich values, or also registered types. */
+  readonly accepts: "plain" | "rich" | "types";
+  readonly limitBytes: number;
   /** Remaining bytes of the limit. */
   left: number;
   /** Set if the part that was just copied is rich, until its container takes it. */
   rich: RichPart | null;
-  hasPrototypeKey: boolean;
   /** True if the value has an object of another class or realm. */
   hasInstance: boolean;
 }
@@ -56,47 +67,68 @@ type Container = Record<string | number, unknown>;
 
 /**
  * Copies a value that survives a JSON round trip exactly; the copy equals the result of that round trip. Returns NOT_PLAIN for all other
- * values, and for plain ones that may exceed `limitBytes`, come from another realm, or have a key `__proto__`.
+ * values, and for plain ones that may exceed `limitBytes` or come from another realm.
  *
  * Each part is read once, as JSON reads it: getters and proxies are invoked, and non-enumerable fields are skipped.
  */
 export function plainCopy(value: unknown, limitBytes: number): unknown {
-  const walk = {
-    isOnlyPlain: true,
+  return copied(value, 0, {
+    accepts: "plain",
+    limitBytes,
     left: limitBytes,
     rich: null,
-    hasPrototypeKey: false,
     hasInstance: false,
-  };
-  return copied(value, 0, walk);
+  });
 }
 
-/** Serializes ordinary data. Returns null for any other value, and for one that may exceed `limitBytes`. */
-export function writtenFast(value: unknown, limitBytes: number): Written | null {
-  const walk: Walk = {
-    isOnlyPlain: false,
-    left: limitBytes,
-    rich: null,
-    hasPrototypeKey: false,
-    hasInstance: false,
-  };
+/** Serializes a value. Returns null for one that cannot be stored, or certainly exceeds the limit. */
+export function writtenFast(
+  value: unknown,
+  limitBytes: number,
+  ignoresTypes?: boolean,
+): Written | null {
+  const accepts = ignoresTypes === true ? "rich" : "types";
+  const walk: Walk = { accepts, limitBytes, left: limitBytes, rich: null, hasInstance: false };
   let copy: unknown;
   try {
     copy = copied(value, 0, walk);
   } catch {
-    // A getter or proxy threw, or a date is invalid. The exact walk finds the path.
+    // The application's code threw, or a part was refused. The exact walk finds the path.
     return null;
   }
   const { rich } = walk;
   if (copy === NOT_PLAIN || (walk.left < 0 && (rich !== null || walk.hasInstance))) return null;
   // Serialize the copy, because a getter or proxy could return something different the second time.
-  if (rich === null) return { isRich: false, text: JSON.stringify(copy), copy };
-  if (walk.hasPrototypeKey) return null;
   const json = JSON.stringify(copy);
-  let values = rich.annotation;
-  if (typeof values === "string") copy = rich.value;
-  else values = `{${restoreLeaves(copy as Container, values, "").slice(1)}}`;
-  return { isRich: true, text: `{"json":${json},"meta":{"values":${values},"v":1}}`, copy };
+  return { rich, text: rich === null ? json : richText(json, rich), copy };
+}
+
+/** Serializes a value by the exact walk. @throws as {@link exactCopy}. */
+export function writtenExactly(value: unknown, options: PayloadOptions): Written {
+  const { copy, rich } = annotated(exactCopy(value, options).copy);
+  const json = JSON.stringify(copy);
+  return { rich, text: rich === null ? json : richText(json, rich), copy };
+}
+
+function richText(json: string, rich: RichPart): string {
+  return `{"json":${json},"meta":{"values":${treeOf(rich)},"v":1}}`;
+}
+
+/** Goes through a copy of the exact walk, which has applied the types and the limits of size and depth. */
+function annotated(exact: unknown): Omit<Written, "text"> {
+  const left = Infinity;
+  const walk: Walk = { accepts: "rich", limitBytes: left, left, rich: null, hasInstance: false };
+  return { copy: copied(exact, -Infinity, walk), rich: walk.rich };
+}
+
+function copiedExactly(value: unknown, depth: number, walk: Walk): unknown {
+  const options = { field: "", limitBytes: walk.limitBytes, ignoresTypes: walk.accepts === "rich" };
+  const exact = exactCopy(value, options, depth);
+  const { copy, rich } = annotated(exact.copy);
+  // Both walks have counted one byte for the part itself.
+  walk.left -= exact.bytes - 1;
+  walk.rich = rich;
+  return copy;
 }
 
 /** Copies a part as JSON. A rich leaf is replaced with its stored form. */
@@ -121,29 +153,55 @@ function copied(value: unknown, depth: number, walk: Walk): unknown {
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype === Object.prototype || prototype === null) return copiedFields(value, depth, walk);
   if (prototype === Array.prototype) return copiedItems(value, depth, walk);
-  return walk.isOnlyPlain ? NOT_PLAIN : copiedInstance(value, depth, walk);
+  return walk.accepts === "plain" ? NOT_PLAIN : copiedInstance(value, depth, walk);
 }
 
 function leaf(walk: Walk, annotation: string, value: unknown, stored: string | null): unknown {
-  walk.rich = { key: "", annotation, value, count: 1 };
-  return walk.isOnlyPlain ? NOT_PLAIN : stored;
+  walk.rich = { key: "", annotation, value, form: null, count: 1 };
+  return walk.accepts === "plain" ? NOT_PLAIN : stored;
+}
+
+/** Annotates a stored form that was just copied. The annotations of its parts go inside its own. */
+function storedAs(type: StoredForm["type"], stored: unknown, walk: Walk): unknown {
+  const inner = walk.rich;
+  if (stored === NOT_PLAIN || walk.left < 0) return NOT_PLAIN;
+  const annotation = `[${ANNOTATIONS[type]}${inner === null ? "" : `,${treeOf(inner)}`}]`;
+  walk.rich = { key: "", annotation, value: null, form: { type, inner }, count: 1 };
+  return stored;
 }
 
 function copiedInstance(value: object, depth: number, walk: Walk): unknown {
-  if (value instanceof EncodedInstance || findType(value) !== undefined) return NOT_PLAIN;
   walk.hasInstance = true;
+  if (value instanceof StoredForm)
+    return storedAs(value.type, copied(value.stored, depth, walk), walk);
+  if (value instanceof EncodedInstance) return copiedExactly(value, depth, walk);
   const name = decodedClass(value);
+  const type = walk.accepts === "rich" ? undefined : findType(value);
+  if (type !== undefined) {
+    const isCertain = type.always === true || (name === null && errorClassBack(value) === null);
+    if (!isCertain) return copiedExactly(value, depth, walk);
+    const parts = { [TYPE_KEY]: type.name, value: unguarded(() => type.encode(value)) };
+    return storedAs("instance", copiedFields(parts, depth, walk), walk);
+  }
   if (name === "Object") return copiedFields(value, depth, walk);
   if (name === "Array") return copiedItems(value, depth, walk);
   if (name === "Date" && Object.keys(value).length === 0) {
     const date = new Date((value as Date).getTime());
     return leaf(walk, '["Date"]', date, isoTextOf(date));
   }
-  if (name === null || !isBytes(value, name)) return NOT_PLAIN;
+  if ((name === "Map" || name === "Set") && Object.keys(value).length === 0) {
+    // The pairs of a map are not a level of nesting.
+    const items = copiedItems(
+      [...(value as Set<unknown>)],
+      name === "Map" ? depth - 1 : depth,
+      walk,
+    );
+    return storedAs(name === "Map" ? "map" : "set", items, walk);
+  }
+  if (name === null || !isBytes(value, name)) return copiedExactly(value, depth, walk);
   walk.left -= value.byteLength;
   if (walk.left < 0) return NOT_PLAIN;
-  const text = textOfBytes(value, name);
-  return leaf(walk, '[["custom","bytes"]]', bytesOfText(text), text);
+  return storedAs("bytes", textOfBytes(value, name), walk);
 }
 
 /** The characters of the date that is being written. */
@@ -178,11 +236,8 @@ function copiedFields(value: object, depth: number, walk: Walk): unknown {
     walk.left -= key.length;
     const part = copied((value as Container)[key], depth + 1, walk);
     if (part === NOT_PLAIN) return NOT_PLAIN;
-    if (Object.hasOwn(Object.prototype, key) || key === "prototype") {
-      if (key === "__proto__") return NOT_PLAIN;
-      walk.hasPrototypeKey ||= key === "constructor" || key === "prototype";
-      setField(copy, key, part);
-    } else copy[key] = part;
+    if (Object.hasOwn(Object.prototype, key)) setField(copy, key, part);
+    else copy[key] = part;
     if (walk.rich === null) continue;
     // The key is written again in the path of each leaf.
     walk.left -= key.length * walk.rich.count;
@@ -219,7 +274,7 @@ function containerOf(parts: RichPart[]): RichPart {
   let count = 0;
   for (const part of parts) count += part.count;
   if (parts.length > 1) parts.sort((one, other) => rankOf(one) - rankOf(other));
-  return { key: "", annotation: parts, value: null, count };
+  return { key: "", annotation: parts, value: null, form: null, count };
 }
 
 /** Keys below this are array indexes, which an object lists first and in ascending order. */
@@ -236,18 +291,38 @@ function rankOf({ key, annotation }: RichPart): number {
 const WORD = /^\w*$/;
 const ESCAPED_IN_PATHS = /[\\.]/g;
 
-/** Replaces the stored forms in a copy with the decoded leaves. Returns their annotations as fields of JSON, each after a comma. */
-function restoreLeaves(container: Container, parts: readonly RichPart[], prefix: string): string {
+function treeOf({ annotation }: RichPart): string {
+  return typeof annotation === "string" ? annotation : `{${pathsOf(annotation, "").slice(1)}}`;
+}
+
+/** Returns the annotations of the leaves as fields of JSON, each after a comma. */
+function pathsOf(parts: readonly RichPart[], prefix: string): string {
   let text = "";
-  for (const { key, annotation, value } of parts) {
+  for (const { key, annotation } of parts) {
     const name =
       typeof key === "number" || WORD.test(key)
         ? key
         : JSON.stringify(key.replace(ESCAPED_IN_PATHS, "\\$&")).slice(1, -1);
-    if (typeof annotation === "string") {
-      container[key] = value;
-      text += `,"${prefix}${name}":${annotation}`;
-    } else text += restoreLeaves(container[key] as Container, annotation, `${prefix}${name}.`);
+    if (typeof annotation === "string") text += `,"${prefix}${name}":${annotation}`;
+    else text += pathsOf(annotation, `${prefix}${name}.`);
   }
   return text;
+}
+
+/** Replaces the stored forms in a copy with their decoded values. */
+export function restored(copy: unknown, rich: RichPart | null, revive: Reviver): unknown {
+  if (rich === null) return copy;
+  const { annotation, form } = rich;
+  if (form !== null) return reviveAs(form.type, restored(copy, form.inner, revive), revive);
+  if (typeof annotation === "string") return rich.value;
+  const container = copy as Container;
+  for (const part of annotation) container[part.key] = restored(container[part.key], part, revive);
+  return copy;
+}
+
+/** True if a rich part is below one of `PROTOTYPE_KEYS`. */
+export function hasPrototypePath(rich: RichPart | null): boolean {
+  if (rich === null) return false;
+  if (PROTOTYPE_KEYS.has(rich.key) || hasPrototypePath(rich.form?.inner ?? null)) return true;
+  return typeof rich.annotation !== "string" && rich.annotation.some(hasPrototypePath);
 }

@@ -85,15 +85,15 @@ export function reviveInstance({ [TYPE_KEY]: typeName, value }: TypeParts): unkn
   if (typeof typeName !== "string") throw new TypeError("an instance has no type");
   const type = valueTypes.get(typeName);
   if (type === undefined) throw new TypeNotRegisteredError({ typeName });
-  const call = `decode of type ${JSON.stringify(typeName)}`;
+  const call = (): string => `decode of type ${JSON.stringify(typeName)}`;
   let instance: unknown;
   try {
     instance = unguarded(() => type.decode(value));
   } catch (cause) {
-    throw new TypeError(`${call} threw ${String(cause)}`, { cause });
+    throw new TypeError(`${call()} threw ${String(cause)}`, { cause });
   }
   if (!(instance instanceof Promise)) return instance;
   // Nothing awaits it, and its rejection would end the process.
   instance.catch(() => {});
-  throw new TypeError(`${call} returned a promise`);
+  throw new TypeError(`${call()} returned a promise`);
 }
