@@ -7,7 +7,16 @@ import { decodeInput } from "./values.ts";
 
 const value = v.custom<Value>(() => true);
 const duration = v.union([v.number(), v.string()]);
-const valuesByName = v.record(v.string(), value);
+const record = v.record(v.string(), value);
+/** Keeps the keys `constructor`, `prototype` and `__proto__`, which valibot drops from a record. */
+const valuesByName: typeof record = {
+  ...record,
+  "~run": (dataset, config) => {
+    const input = dataset.value as object;
+    const result = record["~run"](dataset, config);
+    return result.typed ? Object.assign(result, { value: { ...input } }) : result;
+  },
+};
 const signalEntries = { payload: v.optional(value), signalId: v.optional(v.string()) };
 
 /** The body of a signal. */
