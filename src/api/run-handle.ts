@@ -21,6 +21,7 @@ import {
   encodeChecked,
 } from "../model/values/payload-codec.ts";
 import { invariant, unreachable } from "../util/assert.ts";
+import { itemsOf } from "../util/assignments.ts";
 import { type Duration, parseTimeLeft } from "../util/duration.ts";
 import { withCallerStack } from "./caller-stack.ts";
 import type { DefinitionDetails } from "./definition.ts";
@@ -323,8 +324,14 @@ export class RunHandle {
     const bounds = readBounds("describe", checked, callTimeoutMs);
     const { summary, ...details } = await service.describe(this.#target, bounds);
     const values: [string, unknown][] = [];
-    for (const [name, payload] of details.variables)
-      values.push([name, decodeForDisplay(payload, name)]);
+    for (const [name, stored] of details.variables) {
+      if (Symbol.asyncIterator in stored) {
+        const items: unknown[] = [];
+        for await (const part of stored)
+          for (const item of itemsOf(decodeForDisplay(part, name))) items.push(item);
+        values.push([name, items]);
+      } else values.push([name, decodeForDisplay(stored, name)]);
+    }
     return {
       ...summary,
       ...details,

@@ -17,6 +17,7 @@ import type { RunQuery } from "../model/run-listing.ts";
 import type { CountRequest } from "../model/run-tally.ts";
 import type { Attribute } from "../model/state/attribute.ts";
 import type { RunName } from "../model/state/state-keys.ts";
+import type { StoredVariable } from "../model/variable-value.ts";
 import type { HistoryEvent, LookCounts, RunDescription, RunSummary } from "./description.ts";
 import type { StepQueueDescription } from "./queue-handle.ts";
 
@@ -175,7 +176,7 @@ export interface UpdateOfStart extends StartedUpdate {
 export interface DescribedRun
   extends Omit<RunDescription, keyof RunSummary | "variables" | "attributes" | "memo"> {
   readonly summary: RunSummary;
-  readonly variables: ReadonlyMap<string, Uint8Array>;
+  readonly variables: ReadonlyMap<string, StoredVariable>;
   readonly attributes: Uint8Array | null;
   readonly memo: Uint8Array | null;
 }

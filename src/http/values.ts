@@ -79,26 +79,6 @@ function firstValueIn(text: string): string {
   return text;
 }
 
-/** Returns encoded values by name. With `bytesMax`, long ones and those that do not fit the answer are previews. */
-export function shownPayloads(
-  payloads: ReadonlyMap<string, Uint8Array>,
-  bytesMax: number | undefined,
-  view: ValueView,
-): { readonly values: Record<string, Value>; readonly previews: Record<string, ValuePreview> } {
-  const values: [string, Value][] = [];
-  const previews: [string, ValuePreview][] = [];
-  let bytes = 0;
-  for (const [name, payload] of payloads) {
-    const limit = bytesMax === undefined ? Infinity : bytes < ANSWER_VALUE_BYTES ? bytesMax : 0;
-    bytes += Math.min(payload.length, limit);
-    const preview = previewOf(payload, limit, view);
-    const value = preview === undefined ? shownPayload(payload, view) : undefined;
-    if (preview !== undefined) previews.push([name, preview]);
-    if (value !== undefined) values.push([name, value]);
-  }
-  return { values: Object.fromEntries(values), previews: Object.fromEntries(previews) };
-}
-
 /** Converts all values of an object to JSON; returns an empty object if they are hidden. */
 export function shownValues(
   values: Readonly<Record<string, unknown>>,

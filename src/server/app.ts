@@ -96,7 +96,7 @@ export class ServerApp {
   /** Requests whose callers may see values. */
   readonly #seesValues = new WeakSet<Request>();
   /** JSON bodies of successful responses. In a Response, each would cost a web stream. */
-  readonly #bodies = new WeakMap<Request, string>();
+  readonly #bodies = new WeakMap<Request, string | Buffer>();
 
   constructor(options: ServerAppOptions) {
     this.#options = options;
@@ -279,16 +279,14 @@ export class ServerApp {
     const handle = (): ReturnType<Route["handle"]> => handleConsistently(route, call);
     const answer = await (tracing === null ? handle() : tracing.inRequest(request.headers, handle));
     if (answer instanceof Response) return answer;
-    const { status } = answer;
-    const answered = answer.body as
-      | Partial<StartedAnswer & TransferredAnswer & LeftAnswer>
-      | undefined;
+    const { status, body: json } = answer;
+    const answered = json as Partial<StartedAnswer & TransferredAnswer & LeftAnswer> | undefined;
     about.workflowId ??= answered?.workflowId ?? null;
     const nodeId = answered?.leaderNodeId ?? answered?.nodeId;
     if (nodeId !== undefined) about.nodeId = nodeId;
-    if (answer.body === undefined) return new Response(null, { status });
-    const text = JSON.stringify(answer.body, view.areHidden ? withoutMessages : undefined);
-    this.#bodies.set(request, text);
+    if (json === undefined) return new Response(null, { status });
+    const replacer = view.areHidden ? withoutMessages : undefined;
+    this.#bodies.set(request, Buffer.isBuffer(json) ? json : JSON.stringify(json, replacer));
     return new Response(null, { status, headers: { "content-type": "application/json" } });
   }
 

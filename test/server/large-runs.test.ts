@@ -3,7 +3,7 @@ import { defineWorkflow, signal } from "raftwork";
 import type { HistoryAnswer, HistoryEventAnswer, RunAnswer, RunsAnswer } from "raftwork/server";
 import * as v from "valibot";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { previewOf, shownPayloads } from "../../src/http/values.ts";
+import { previewOf } from "../../src/http/values.ts";
 import { encodePayload, encodeWithNotes } from "../../src/model/values/payload-codec.ts";
 import { insideOf } from "../../src/runtime/workflow-runtime.ts";
 import { historyAnswer, runAnswer } from "../../src/server/base/answer-schemas.ts";
@@ -30,10 +30,13 @@ const growing = defineWorkflow(
     await ctx.step("fail", () => Promise.reject(new Error("no luck")), { retry }).catch(() => {});
   },
 );
+const two = defineWorkflow({ name: "two", version: 1 }, async (ctx) => {
+  for (const name of ["first", "second"]) await ctx.replicatedVar(name, LONG);
+});
 
 let served: Served;
 beforeAll(async () => {
-  served = await openServed([large, child, growing]);
+  served = await openServed([large, child, growing, two]);
   await served.runtime.runWorkflow(large, undefined, { workflowId: "large" });
 });
 afterAll(() => served[Symbol.asyncDispose]());
@@ -86,13 +89,11 @@ test("long variables are previews in the description of a run", async () => {
   expect((await served.get("/runs/large")).body["variables"]).toEqual({ long: LONG, short: 1 });
 });
 
-test("variables that do not fit into the response report only their size", () => {
-  const payload = encodePayload(LONG, LIMITS);
-  const payloads = new Map(Object.entries({ first: payload, second: payload }));
-  expect(shownPayloads(payloads, 1_000_000, VISIBLE)).toEqual({
-    values: { first: LONG },
-    previews: { second: { ...PREVIEW, text: "" } },
-  });
+test("variables that do not fit into the response report only their size", async () => {
+  await served.runtime.runWorkflow(two, undefined, { workflowId: "two" });
+  const { body } = await served.get<RunAnswer>("/runs/two?valueBytesMax=1000000");
+  expect(body.variables).toEqual({ first: LONG });
+  expect(body.variablePreviews).toEqual({ second: { ...PREVIEW, text: "" } });
 });
 
 test("a preview reveals nothing of hidden values", () => {
@@ -110,7 +111,8 @@ test.each([
   { value: ['",', 1n], bytesMax: 30, text: '["\\",","1"]' },
   { value: 1, notes: [LONG], bytesMax: 30, text: "1" },
 ])("the preview of $value in $bytesMax bytes is $text", ({ value, notes = [], bytesMax, text }) => {
-  expect(previewOf(encodeWithNotes(value, notes, LIMITS), bytesMax, VISIBLE)?.text).toBe(text);
+  const payload = encodeWithNotes(value, notes, LIMITS) ?? expect.unreachable();
+  expect(previewOf(payload, bytesMax, VISIBLE)?.text).toBe(text);
 });
 
 test("the shape of a large run is read once, and then incrementally", async () => {

@@ -17,6 +17,7 @@ import { decodeLastEvent } from "../../model/run-record.ts";
 import { historyKey } from "../../model/state/state-keys.ts";
 import { readValue } from "../../model/state/state-rows.ts";
 import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
+import type { StoredVariable } from "../../model/variable-value.ts";
 import { summarizeStatus } from "../../view/status.ts";
 import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
 import type { ServedNode } from "../base/served-node.ts";
@@ -39,8 +40,13 @@ const pendingApprovals = v.record(
 );
 
 /** Returns the requests in a value of the variable `approvals`. */
-export function approvalsIn(payload: Uint8Array | undefined, view: ValueView): ApprovalAnswer[] {
-  const pending = payload === undefined ? null : decodeWithoutTypes(payload, APPROVALS_VARIABLE);
+export function approvalsIn(
+  payload: StoredVariable | undefined,
+  view: ValueView,
+): ApprovalAnswer[] {
+  const pending = ArrayBuffer.isView(payload)
+    ? decodeWithoutTypes(payload, APPROVALS_VARIABLE)
+    : null;
   if (!v.is(pendingApprovals, pending)) return [];
   return Object.entries(pending).map(([id, call]) => {
     const input = shownValue(call.input ?? null, view);

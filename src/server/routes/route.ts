@@ -60,9 +60,9 @@ export interface RouteCall<Query, Body> extends RouteParts {
   readonly problemOf: (error: unknown) => ProblemAnswer;
 }
 
-/** Result of a handler. Without `body`, the response is empty. A Response is sent unchanged. */
+/** Result of a handler. Without `body`, the response is empty; bytes are its JSON text. A Response is sent unchanged. */
 export type RouteAnswer<Answer> =
-  | { readonly status: number; readonly body?: Answer | undefined }
+  | { readonly status: number; readonly body?: Answer | Uint8Array | undefined }
   | Response;
 
 /** Schemas of the query parameters. A repeated parameter is a list. */

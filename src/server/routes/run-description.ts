@@ -9,8 +9,9 @@ import type {
   RunAnswer,
   RunRow,
   StreamSummary,
+  ValuePreview,
 } from "../../http/answers.ts";
-import { shownPayload, shownPayloads, shownValues } from "../../http/values.ts";
+import { ANSWER_VALUE_BYTES, previewOf, shownPayload, shownValues } from "../../http/values.ts";
 import type { RunView } from "../../machine/machine.ts";
 import { streamsOf } from "../../machine/streams.ts";
 import { APPROVALS_VARIABLE, GRAPH_QUERIES, isGraph } from "../../model/base/names.ts";
@@ -20,7 +21,8 @@ import { STREAM_CODEC, streamKey } from "../../model/commands/stream-commands.ts
 import { failureOf } from "../../model/failure.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import { readValue } from "../../model/state/state-rows.ts";
-import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
+import { decodeWithoutTypes, isUndefinedPayload } from "../../model/values/payload-codec.ts";
+import { JoinedList, type StoredVariable, splitPayload } from "../../model/variable-value.ts";
 import { operationName } from "../../view/operation-name.ts";
 import { worstFirst } from "../../view/status.ts";
 import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
@@ -39,8 +41,8 @@ const STREAMS_MAX = 100;
 
 type Call = RouteCall<{ valueBytesMax?: number | undefined; shape: boolean }, unknown>;
 
-/** Describes a run. @throws {WorkflowNotFoundError} */
-export async function describeRun(call: Call, target: RunTarget): Promise<RunAnswer> {
+/** Describes a run; as JSON text if it shows variables, which may be too large to parse and serialize at once. @throws {WorkflowNotFoundError} */
+export async function describeRun(call: Call, target: RunTarget): Promise<RunAnswer | Uint8Array> {
   const { node, view } = call;
   const { valueBytesMax } = call.query;
   const family = new Children(node);
@@ -51,7 +53,6 @@ export async function describeRun(call: Call, target: RunTarget): Promise<RunAns
   if (run === undefined) throw new WorkflowNotFoundError(target);
   const status = { ...summary, pendingOperations };
   const failure = currentFailure(node, run, status);
-  const { values, previews } = shownPayloads(variables, valueBytesMax, view);
   const objectOf = (payload: Uint8Array | null, field: string): RunAnswer["memo"] =>
     payload === null ? {} : shownValues(decodeWithoutTypes(payload, field) as JsonObject, view);
   const definition = node.core.registry.get(summary.workflowName, summary.workflowVersion);
@@ -61,8 +62,8 @@ export async function describeRun(call: Call, target: RunTarget): Promise<RunAns
     asOf,
     waitMs,
     executionMs: Math.max(0, (summary.closedAt ?? asOf.time) - summary.startedAt - waitMs),
-    variables: values,
-    ...(valueBytesMax === undefined ? {} : { variablePreviews: previews }),
+    variables: {},
+    ...(valueBytesMax === undefined ? {} : { variablePreviews: {} }),
     attributes: objectOf(attributes, "attributes"),
     memo: objectOf(memo, "memo"),
     areValuesHidden: view.areHidden,
@@ -87,7 +88,56 @@ export async function describeRun(call: Call, target: RunTarget): Promise<RunAns
     ...((known.isGraph || row.deadLetters) && (await graphOf(call, row, pending))),
     ...(await messagesOfRun(node, status)),
   };
-  return withApprovals(answer, approvalsIn(variables.get(APPROVALS_VARIABLE), view), asOf.time);
+  const whole = withApprovals(
+    answer,
+    approvalsIn(variables.get(APPROVALS_VARIABLE), view),
+    asOf.time,
+  );
+  return view.areHidden || variables.size === 0 ? whole : withVariables(call, whole, variables);
+}
+
+/** Serializes an answer with the stored texts of its variables. With `valueBytesMax`, long ones and those that do not fit are previews. */
+async function withVariables(
+  { node, view, query: { valueBytesMax } }: Call,
+  answer: RunAnswer,
+  variables: ReadonlyMap<string, StoredVariable>,
+): Promise<Uint8Array> {
+  const values: [string, Uint8Array[]][] = [];
+  const previews: [string, ValuePreview][] = [];
+  let bytes = 0;
+  for (const [name, stored] of variables) {
+    let payload = stored;
+    if (Symbol.asyncIterator in payload) {
+      const list = new JoinedList();
+      for await (const part of payload) list.add(part);
+      payload = list.payload();
+      await node.pause();
+    }
+    const limit =
+      valueBytesMax === undefined ? Infinity : bytes < ANSWER_VALUE_BYTES ? valueBytesMax : 0;
+    bytes += Math.min(payload.length, limit);
+    const preview = previewOf(payload, limit, view);
+    if (preview !== undefined) previews.push([name, preview]);
+    else if (!isUndefinedPayload(payload)) {
+      const { json, annotations } = splitPayload(payload);
+      const exact = annotations === null ? objectText([["json", [json]]]) : [payload.subarray(1)];
+      values.push([name, view.isExact ? exact : [json]]);
+    }
+  }
+  const variablePreviews = answer.variablePreviews && Object.fromEntries(previews);
+  const fields = new Map<string, Uint8Array[]>();
+  for (const [key, value] of Object.entries({ ...answer, variablePreviews }))
+    if (value !== undefined) fields.set(key, [Buffer.from(JSON.stringify(value))]);
+  return Buffer.concat(objectText([...fields.set("variables", objectText(values))]));
+}
+
+/** Returns the pieces of an object's JSON text, from those of its fields. */
+function objectText(fields: readonly [key: string, text: Uint8Array[]][]): Uint8Array[] {
+  const pieces = fields.flatMap(([key, text], at) => [
+    Buffer.from(`${at === 0 ? "" : ","}${JSON.stringify(key)}:`),
+    ...text,
+  ]);
+  return [Buffer.from("{"), ...pieces, Buffer.from("}")];
 }
 
 /** Asks a running graph why its nodes wait. Only the leader knows which steps wait for a queue, and has marked them in `pending`. */

@@ -82,7 +82,7 @@ import {
 import type { StateRow } from "../../model/state/state-reader.ts";
 import { readRow, readValue } from "../../model/state/state-rows.ts";
 import { decodeWithoutTypes, encodePayload } from "../../model/values/payload-codec.ts";
-import { joinedPayload, type VariablePart } from "../../model/variable-value.ts";
+import type { StoredVariable, VariablePart } from "../../model/variable-value.ts";
 import { invariant } from "../../util/assert.ts";
 import { addAssignment } from "../../util/assignments.ts";
 import type { Logger } from "../../util/logger.ts";
@@ -133,7 +133,7 @@ const EVENTS_MAX = 1000;
 /** An answer ends with the event that reaches this size, so that a large history is never in memory at once. */
 const EVENTS_BYTES = 1024 * 1024;
 const COUNTED_ROWS = 1000;
-/** A search yields to the event loop after this time, in ms, so that it does not delay the node's runs. */
+/** A long read yields to the event loop after this time, in ms, so that it does not delay the node's runs. */
 const SLICE_MS = 5;
 
 /** Reads runs from this node's state as it is. A caller that needs current data catches up first (`CallContext.read`). */
@@ -289,7 +289,7 @@ export class RunReader {
       },
       blockedBy: blockingError === null ? null : `${blockingError.name}: ${blockingError.message}`,
       queue: queueEntryOf(applyLoop.machine.activeRun(workflowId), runNumber)?.queue ?? null,
-      variables: shownVariables(variables, isRunning),
+      variables: shownVariables(variables, isRunning, this.#options.scheduler),
       pendingOperations: isRunning ? this.#pending(run, inspection.keys) : [],
       attributes: this.#attributes(run, lastStart?.attributes ?? null),
       memo: initial?.memo ?? null,
@@ -755,16 +755,29 @@ export function runningRows(
 }
 
 /**
- * Returns each variable's value, joined from its assignment and later appends. An AI agent lists its open approval requests in a variable,
+ * Returns each variable's assignment and later appends. An AI agent lists its open approval requests in a variable,
  * and cannot clear it when it is cancelled or terminated. So for an ended run that variable is shown as empty.
  */
 function shownVariables(
   variables: ReadonlyMap<string, VariablePart[]>,
   isRunning: boolean,
-): Map<string, Uint8Array> {
-  const shown = new Map([...variables].map(([name, parts]) => [name, joinedPayload(parts, name)]));
+  scheduler: Scheduler,
+): Map<string, StoredVariable> {
+  let until: number | undefined;
+  async function* inSlices(parts: readonly VariablePart[]): AsyncGenerator<Uint8Array> {
+    until ??= scheduler.now() + SLICE_MS;
+    for (const { payload } of parts) {
+      yield payload;
+      if (scheduler.now() < until) continue;
+      await new Promise<void>((resolve) => scheduler.setImmediate(resolve));
+      until = scheduler.now() + SLICE_MS;
+    }
+  }
+  const shown = new Map<string, StoredVariable>();
+  for (const [name, parts] of variables)
+    shown.set(name, parts.length === 1 && parts[0] ? parts[0].payload : inSlices(parts));
   const field = APPROVALS_VARIABLE;
-  const payload = isRunning ? undefined : shown.get(field);
+  const payload = isRunning ? undefined : variables.get(field)?.at(-1)?.payload;
   // Another workflow may have a variable of this name, so check that it looks like an agent's: tool calls keyed by UUID.
   const [id = "", call] =
     Object.entries((payload && decodeWithoutTypes(payload, field)) ?? {})[0] ?? [];
