@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { REPLAY_RULES, rulesOf } from "../../src/model/base/replay-rules.ts";
 import type { ValueOutcome } from "../../src/model/commands/command.ts";
 import { decodePayload, encodePayload } from "../../src/model/values/payload-codec.ts";
-import { joinedPayload, type VariablePart } from "../../src/model/variable-value.ts";
+import { JoinedList, type VariablePart } from "../../src/model/variable-value.ts";
 import { addAssignment } from "../../src/util/assignments.ts";
 import type { ShownEvent } from "../../src/view/events.ts";
 import { variableRows } from "../../src/view/variables.ts";
@@ -173,7 +173,9 @@ test.each([0, REPLAY_RULES])(
         kept = { value: cell.value, text };
         spoil(cell.value);
         expect([textOf(earlier.value), textOf(cell.value)]).toEqual([earlier.text, text]);
-        expect(decodePayload(joinedPayload(parts, "list"), "list")).toEqual(committed());
+        const joined = new JoinedList();
+        for (const { payload } of parts) joined.add(payload);
+        expect(decodePayload(joined.payload(), "list")).toEqual(committed());
       }
       expect(variableRows(events)[0]?.bands.map(({ value }) => value)).toEqual(moments);
     });
