@@ -122,7 +122,7 @@ export class GraphState {
     const reducer = this.#reducers.get(key);
     if (reducer === undefined || value === undefined) {
       this.#replace(value === undefined ? [[key]] : [[key], value], draft);
-    } else addChange(draft, [[key], reducer((draft.value as Plain)[key], frozen(value))]);
+    } else addChange(draft, [[key], reducer(ownField(draft.value, key), frozen(value))]);
   }
 }
 

@@ -7,16 +7,21 @@ import { decodeInput } from "./values.ts";
 
 const value = v.custom<Value>(() => true);
 const duration = v.union([v.number(), v.string()]);
-const record = v.record(v.string(), value);
-/** Keeps the keys `constructor`, `prototype` and `__proto__`, which valibot drops from a record. */
-const valuesByName: typeof record = {
-  ...record,
-  "~run": (dataset, config) => {
-    const input = dataset.value as object;
-    const result = record["~run"](dataset, config);
-    return result.typed ? Object.assign(result, { value: { ...input } }) : result;
-  },
-};
+/** Like `v.record`, which drops the keys `constructor`, `prototype` and `__proto__`. Their values are left to the call to check. */
+function recordOf<Item extends v.GenericSchema>(
+  item: Item,
+): v.RecordSchema<v.StringSchema<undefined>, Item, undefined> {
+  const record = v.record(v.string(), item);
+  return {
+    ...record,
+    "~run": (dataset, config) => {
+      const input = dataset.value as object;
+      const result = record["~run"](dataset, config);
+      return result.typed ? Object.assign(result, { value: { ...input } }) : result;
+    },
+  };
+}
+const valuesByName = recordOf(value);
 const signalEntries = { payload: v.optional(value), signalId: v.optional(v.string()) };
 
 /** The body of a signal. */
@@ -48,7 +53,7 @@ export const startEntries: {
   debounce: v.optional(v.strictObject({ wait: duration, maxWait: v.optional(duration) })),
   attributes: v.optional(valuesByName),
   memo: v.optional(valuesByName),
-  metadata: v.optional(v.record(v.string(), v.string())),
+  metadata: v.optional(recordOf(v.string())),
   signal: v.optional(namedSignal),
 };
 

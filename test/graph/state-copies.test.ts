@@ -140,3 +140,26 @@ test("nodes that hang hold up no other run, and those behind them do not start a
   expect(hangs).toBeLessThan(40);
   expect(started).toEqual({ hangs, ends: 2 * ROWS });
 });
+
+test.each(["constructor", "prototype", "__proto__"])(
+  "the key %s of a state is data",
+  async (key) => {
+    const graph = defineGraph({
+      name: "keys",
+      version: 1,
+      start: "add",
+      reducers: { [key]: (all = [], more = []) => [...all, ...more] },
+      nodes: {
+        add: (ctx, state) => {
+          const count = Object.hasOwn(state, key) ? state[key].length : 0;
+          return {
+            update: { [key]: [new Date(count)] },
+            nextNodes: count < 11 ? [ctx.next("add")] : [],
+          };
+        },
+      },
+    });
+    const dates = Array.from({ length: 12 }, (_, time) => new Date(time));
+    expect(Object.entries(await run(graph)).at(-1)).toEqual([key, dates]);
+  },
+);

@@ -45,7 +45,14 @@ test.each(["__proto__", "constructor", "prototype"])("the key %s is data", async
     expect(Object.entries(relayed.memo)).toEqual(Object.entries(memo));
   }
   expect((await served.get(`/runs/${key}`)).text).toContain(JSON.stringify({ list: items }));
-  await served.post("/runs", { workflow: "log", workflowId: `plain-${key}`, input: [], memo });
+  await served.post("/runs", {
+    workflow: "log",
+    workflowId: `plain-${key}`,
+    input: [],
+    memo,
+    metadata: { [key]: "b" },
+  });
+  expect((await served.get(`/runs/plain-${key}`)).text).toContain(JSON.stringify({ [key]: "b" }));
   expect((await served.get(`/runs/plain-${key}`)).text).toContain(JSON.stringify(memo));
 });
 
