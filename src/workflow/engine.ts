@@ -402,7 +402,7 @@ export class WorkflowEngine implements ExecutorOwner {
   // ---- called by executors
 
   ready(executor: RunExecutor): void {
-    this.#turns.enqueue(executor);
+    this.#turns.enqueue(executor, executor.events.length);
   }
 
   drained(executor: RunExecutor, work: TurnWork): void {

@@ -268,7 +268,7 @@ export class ReplayedRun implements ExecutorOwner {
   }
 
   ready(executor: RunExecutor): void {
-    this.#turns.enqueue(executor);
+    this.#turns.enqueue(executor, executor.events.length);
   }
 
   drained(executor: RunExecutor): void {

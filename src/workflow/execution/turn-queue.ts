@@ -5,9 +5,13 @@
  * Node drains microtasks and reports unhandled rejections between two macrotasks, so everything until a turn's end belongs to one
  * run. These tasks are scheduled back to back, so nothing else runs between them. Each event loop iteration spends up to `turnBudgetMs` on
  * turns; the rest wait for the next one, in order, so that ticks, frames and flushes can run.
+ *
+ * A run is *behind* while it works off many queued events, as in a replay. Such runs share half of the time, and all others the other half,
+ * so a replay neither waits for every busy run at each event nor starves them.
  */
 import type { RunName } from "../../model/state/state-keys.ts";
 import { atRoot } from "../../util/async-context.ts";
+import { Fifo } from "../../util/fifo.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { GroupTimes } from "./group-times.ts";
 import type { RunGuard } from "./run-guard.ts";
@@ -26,6 +30,10 @@ export interface TurnTaker {
  * limit that would cost more the longer the queue is.
  */
 const SCHEDULED_MAX = 256;
+/** A run is behind from this many queued events until it has none. */
+const BEHIND_EVENTS_MIN = 8;
+/** Least time that a turn counts for, in ms, so that both halves also get turns in virtual time. */
+const TURN_MS_MIN = 0.001;
 
 /** Round robin over the runs that have something to consume. */
 export class TurnQueue {
@@ -37,6 +45,11 @@ export class TurnQueue {
   readonly #delays = new Set<TimerHandle>();
   #waiting: TurnTaker[] = [];
   #head = 0;
+  /** The runs that are behind; null if there is none. */
+  #behind: Fifo<TurnTaker> | null = null;
+  /** How much more time those runs have had than the others, in ms. Within one budget of 0. */
+  #behindLeadMs = 0;
+  #isCurrentBehind = false;
   #current: TurnTaker | null = null;
   #isInTurn = false;
   /** Number of turns scheduled and not yet started. */
@@ -91,8 +104,18 @@ export class TurnQueue {
     });
   }
 
-  enqueue(taker: TurnTaker): void {
+  /** Requests one turn. Takers without queued events get theirs in the order of their requests. */
+  enqueue(taker: TurnTaker, queuedEvents = 0): void {
     if (this.#stopped) return;
+    const behindFrom = this.#isCurrentBehind ? 1 : BEHIND_EVENTS_MIN;
+    if (queuedEvents >= behindFrom && taker === this.#current) {
+      (this.#behind ??= new Fifo()).add(taker);
+      // `#over` schedules the turns of later events too, because a macrotask that a turn schedules waits for the next iteration.
+      const waiting = this.#waiting.length - this.#head + this.#behind.size;
+      const wanted = waiting + Math.min(queuedEvents - 1, SCHEDULED_MAX);
+      this.#unscheduled = Math.max(this.#unscheduled, wanted - this.#scheduled);
+      return;
+    }
     this.#waiting.push(taker);
     if (this.#collected === null) atRoot(this.#schedule, 1);
     else this.#collected += 1;
@@ -125,6 +148,7 @@ export class TurnQueue {
     this.#stopped = true;
     for (const timer of this.#delays) this.#scheduler.clearTimeout(timer);
     this.#delays.clear();
+    this.#behind = null;
     this.#waiting = [];
     this.#head = 0;
   }
@@ -148,6 +172,7 @@ export class TurnQueue {
   };
 
   readonly #turn = (): void => {
+    if (this.#behind !== null) this.#countTime();
     this.#current = null;
     if (this.#windowLeft === 0) {
       this.#windowLeft = this.#scheduled;
@@ -186,12 +211,27 @@ export class TurnQueue {
   };
 
   readonly #over = (): void => {
+    if (this.#behind !== null) this.#countTime();
     this.#current = null;
     if (this.#unscheduled > 0 && !this.#stopped) atRoot(this.#schedule, 0);
   };
 
+  /** Counts the turn that ends now, with the steps that it has called, towards its half. */
+  #countTime(): void {
+    if (this.#current === null) return;
+    const ms = Math.max(TURN_MS_MIN, this.#scheduler.now() - this.#startedAt);
+    const leadMs = this.#behindLeadMs + (this.#isCurrentBehind ? ms : -ms);
+    this.#behindLeadMs = Math.max(-this.#turnBudgetMs, Math.min(leadMs, this.#turnBudgetMs));
+    // Time that no other run has asked for is free.
+    if (this.#isCurrentBehind && this.#waiting.length === 0) this.#behindLeadMs = 0;
+    if (this.#behind?.size === 0) this.#behind = null;
+  }
+
   #take(): TurnTaker | undefined {
     const taker = this.#waiting[this.#head];
+    this.#isCurrentBehind =
+      this.#behind !== null && (taker === undefined || this.#behindLeadMs < 0);
+    if (this.#isCurrentBehind) return this.#behind?.take();
     this.#head += 1;
     if (this.#head >= this.#waiting.length) {
       this.#waiting = [];
