@@ -13,6 +13,9 @@ import type { Entry } from "../raft/types.ts";
 import { InvariantError, invariant } from "../util/assert.ts";
 import { ChurnMap } from "../util/churn-map.ts";
 
+/** An entry is applied without yielding to the event loop, which takes tens of ms for this many commands. */
+const ENTRY_COMMANDS_MAX = 1000;
+
 /** Proposals packed into one entry. */
 export interface PackedEntry {
   readonly data: Uint8Array;
@@ -111,6 +114,7 @@ export class ProposalQueue {
       }
       const added = cost(proposal);
       if (commands.length > 0 && size + added > this.#entryBytesMax) seal();
+      if (commands.length === ENTRY_COMMANDS_MAX) seal();
       commands.push(proposal.command);
       tickets.push(proposal.ticket);
       size += added;
