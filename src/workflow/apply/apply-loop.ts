@@ -113,6 +113,9 @@ const NOTHING: {
   readonly results: readonly CommandResult[];
 } = { changes: { keys: [], values: [], tails: [] }, effects: [], results: [] };
 
+/** After this many commands in a row, the next batch waits for the next iteration of the event loop. */
+const SLICE_COMMANDS = 500;
+
 /** Consumes the log's events in order. Calls use it to find the leader, and to wait until the state is recent enough to read. */
 export class ApplyLoop implements LogSink {
   readonly overlay: Overlay;
@@ -132,6 +135,10 @@ export class ApplyLoop implements LogSink {
   #appliedIndex: number;
   /** Log events that wait while a snapshot's state is loaded, because no machine can apply them yet; null at other times. */
   #waiting: LogEvent[] | null = null;
+  /** Log events that wait for the next iteration of the event loop, or for the next start once the loop is closed; otherwise null. */
+  #deferred: LogEvent[] | null = null;
+  #sliceCommands = 0;
+  readonly #scheduler: Scheduler;
   /** Listeners got the effects through this index before the restart, so those are not passed on again. */
   readonly #openThrough: number;
   /** Resolves `open`. Null once `#openThrough` is applied; effects are passed on only from then. */
@@ -152,6 +159,7 @@ export class ApplyLoop implements LogSink {
     this.#tasks = new TaskGroup(options.onFatal);
     this.overlay = options.overlay;
     this.#log = options.log;
+    this.#scheduler = options.scheduler;
     this.#dataDir = options.dataDir;
     this.#proposals = options.proposals;
     this.#listener = options.listener;
@@ -255,9 +263,14 @@ export class ApplyLoop implements LogSink {
   }
 
   onEvents(events: readonly LogEvent[]): void {
+    this.#sliceCommands = 0;
     for (const event of events) {
       if (event.type === "snapshotInstalled") this.#replaced(event);
       else if (this.#waiting !== null) this.#waiting.push(event);
+      // A save is of applied batches, so its end need not wait for later ones.
+      else if (this.#deferred !== null && event.type !== "saved") this.#deferred.push(event);
+      else if (this.#sliceCommands >= SLICE_COMMANDS && event.type === "committed")
+        this.#defer([event]);
       else this.#take(event);
     }
     this.#answer();
@@ -265,7 +278,19 @@ export class ApplyLoop implements LogSink {
     if (this.#appliedWaiters.length > 0) this.#wakeReaders();
   }
 
+  #defer(events: LogEvent[]): void {
+    this.#deferred = events;
+    this.#scheduler.setImmediate(() => {
+      if (this.#deferred !== events || this.#tasks.closed) return;
+      this.#deferred = null;
+      this.#tasks.run("apply committed entries", async () => this.onEvents(events));
+    });
+  }
+
   #replaced(event: SnapshotInstalled): void {
+    // The snapshot includes the deferred batches. The other events come first, because one may end this node's term.
+    for (const one of this.#deferred ?? []) if (one.type !== "committed") this.#take(one);
+    this.#deferred = null;
     this.#generation = event.generation;
     this.overlay.reset(event.index);
     // Treat the replaced state as acknowledged and saved, so that none of it reaches the log under the new generation.
@@ -343,6 +368,7 @@ export class ApplyLoop implements LogSink {
     // Entries that the log writes itself, such as the first of a term, have no commands but still advance the applied index.
     const applied = bytes.length === 0 ? NOTHING : this.#apply({ index, bytes });
     const { changes, results, effects } = applied;
+    this.#sliceCommands += results.length;
     this.overlay.apply(changes, index);
     this.#appliedIndex = index;
     this.#pace.applied(index, bytes.length);
