@@ -126,9 +126,8 @@ export class WorkflowEngine implements ExecutorOwner {
       hydrate: (slot) => {
         if (this.#slots.get(slot.run) === slot) this.#cachedRuns.hydrateSoon(slot, "step");
       },
-      inTurn: (slot, work) => {
-        this.#stepTurn(slot, work);
-      },
+      inTurn: (slot, work) => this.#stepTurn(slot, work),
+      continueTurn: (slot, work) => this.#continueTurn(slot, work),
     });
     this.#cachedRuns = new CachedRuns({
       ...options,
@@ -543,6 +542,19 @@ export class WorkflowEngine implements ExecutorOwner {
   #stepTurn(slot: RunSlot, work: () => void): void {
     const options = { dispatcher: this.#dispatcher, guard: this.#guard, work };
     this.#turns.enqueue(new StepTurn(slot, options));
+  }
+
+  #continueTurn(slot: RunSlot, rest: () => void): void {
+    const { term } = slot;
+    term.unfinishedTurns += 1;
+    const work = (): void => {
+      term.unfinishedTurns -= 1;
+      // The slot has other notes if the term has ended or the executor was dropped. All pending operations are then dispatched again.
+      if (slot.term === term) rest();
+      this.#settled(slot);
+    };
+    const options = { dispatcher: this.#dispatcher, guard: this.#guard, work };
+    this.#turns.enqueueFirst(new StepTurn(slot, options));
   }
 
   /** Called when a function has caught up with its events, or cannot. Notifies the queries and workers that wait for that. */

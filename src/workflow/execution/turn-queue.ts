@@ -50,6 +50,8 @@ export class TurnQueue {
   /** How much more time those runs have had than the others, in ms. Within one budget of 0. */
   #behindLeadMs = 0;
   #isCurrentBehind = false;
+  /** Takers that go before all others. */
+  readonly #first: TurnTaker[] = [];
   #current: TurnTaker | null = null;
   #isInTurn = false;
   /** Number of turns scheduled and not yet started. */
@@ -111,7 +113,7 @@ export class TurnQueue {
     if (queuedEvents >= behindFrom && taker === this.#current) {
       (this.#behind ??= new Fifo()).add(taker);
       // `#over` schedules the turns of later events too, because a macrotask that a turn schedules waits for the next iteration.
-      const waiting = this.#waiting.length - this.#head + this.#behind.size;
+      const waiting = this.#waiting.length - this.#head + this.#behind.size + this.#first.length;
       const wanted = waiting + Math.min(queuedEvents - 1, SCHEDULED_MAX);
       this.#unscheduled = Math.max(this.#unscheduled, wanted - this.#scheduled);
       return;
@@ -119,6 +121,12 @@ export class TurnQueue {
     this.#waiting.push(taker);
     if (this.#collected === null) atRoot(this.#schedule, 1);
     else this.#collected += 1;
+  }
+
+  /** Requests a turn that continues the work of the current one. The event loop may run in between, but no other turn does. */
+  enqueueFirst(taker: TurnTaker): void {
+    this.#first.push(taker);
+    atRoot(this.#schedule, 1);
   }
 
   /** Defers scheduling until `release`. Turns that are scheduled together need a third fewer macrotasks. */
@@ -228,6 +236,7 @@ export class TurnQueue {
   }
 
   #take(): TurnTaker | undefined {
+    if (this.#first.length > 0) return this.#first.pop();
     const taker = this.#waiting[this.#head];
     this.#isCurrentBehind =
       this.#behind !== null && (taker === undefined || this.#behindLeadMs < 0);

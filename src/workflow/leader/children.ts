@@ -21,6 +21,7 @@ import { childCancelId } from "../execution/context/send-ids.ts";
 import type { RunExecutor } from "../execution/executor.ts";
 import type { CopiedChild, Operation, SendOwner } from "../execution/operation.ts";
 import type { ActiveRunSource, DispatcherOptions } from "./dispatcher.ts";
+import type { ProposalOwner } from "./proposals.ts";
 import type { RunEndsOwner } from "./run-ends.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { refOf } from "./task.ts";
@@ -201,12 +202,19 @@ export class ChildAdoptions {
  * request. The request id is derived from the operation, so a duplicate has no effect.
  */
 export function* childCancels(
-  { run, runId }: RunSlot,
-  { operations }: RunExecutor,
+  { run, runId, term }: RunSlot,
+  { operations: { cancelledChildren } }: RunExecutor,
   runs: ActiveRunSource,
-): Iterable<Command> {
-  for (const [key, child] of openCancelled(run, operations.cancelledChildren ?? [], runs)) {
-    yield {
+): Iterable<[Command, ProposalOwner]> {
+  // This runs after every turn, so each child is proposed once, and forgotten when it has its request.
+  const keys = [...(cancelledChildren ?? [])].filter((key) => !term.cancelling?.has(key));
+  for (const [key, child] of openCancelled(run, keys, runs)) {
+    (term.cancelling ??= new Set()).add(key);
+    const proposalSettled = (): void => {
+      term.cancelling?.delete(key);
+      if (runs.activeRun(child.workflowId)?.cancelRequested) cancelledChildren?.delete(key);
+    };
+    const command: Command = {
       type: "Cancel",
       workflowId: child.workflowId,
       runNumber: child.runNumber,
@@ -215,6 +223,7 @@ export function* childCancels(
       requestId: childCancelId(runId, key),
       reason: cancelledWith(run.workflowId),
     };
+    yield [command, { proposalSettled }];
   }
 }
 

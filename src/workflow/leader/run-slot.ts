@@ -104,7 +104,7 @@ export class RunSlot {
 
   /** True if the function has consumed its events through the given seq, or waiting is pointless because it is halted or paused. */
   isSettled(through: number = Infinity): boolean {
-    if (this.executor === null) return false;
+    if (this.executor === null || this.#term?.unfinishedTurns) return false;
     const { state, consumedThrough } = this.executor;
     if (state === "ready" || state === "turn" || state === "evaluating") return false;
     if (state !== "idle" || this.executor.pause.defersEvents) return true;

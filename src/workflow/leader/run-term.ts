@@ -16,6 +16,10 @@ export class RunTerm {
   isNotedAsLong: boolean | null = null;
   /** Operations that may not have a task yet (`StepGate.runWait`), in order of creation; null if there are none. */
   queue: Operation[] | null = null;
+  /** Number of turns whose operations are only partly dispatched. Drains and queries wait for the rest. */
+  unfinishedTurns = 0;
+  /** Keys of the children whose Cancel is in flight. */
+  cancelling: Set<string> | null = null;
   /** The commit that all operations wait for: that of the run's end, or of the decisions of `pendingDecisions`. */
   waitsFor: "ending" | "decision" | null = null;
   /** The actions that `once` has allowed. Only they and `isNotedAsLong` outlive the run's executor. */
