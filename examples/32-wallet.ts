@@ -13,6 +13,7 @@ import { z } from "zod";
 const wallet = defineWorkflow(
   { name: "wallet", version: 1, updates: { book: update<(cents: number) => number>(z.int()) } },
   async (ctx, state: { balance: number }) => {
+    let bookings = 0;
     ctx.onUpdate("book", {
       exclusive: true,
       validate: (cents) => {
@@ -20,10 +21,12 @@ const wallet = defineWorkflow(
       },
       handle: async (scoped, cents) => {
         state.balance = await scoped.step("tell the bank", () => state.balance + cents);
+        bookings += 1;
         return state.balance;
       },
     });
-    await ctx.condition(() => ctx.history.continueAsNewSuggested);
+    // The first call to an idle wallet waits for a replay, so its history is kept short.
+    await ctx.condition(() => bookings >= 1000 || ctx.history.continueAsNewSuggested);
     return ctx.continueAsNew(state);
   },
 );

@@ -9,7 +9,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { defineWorkflow, query, UpdateRefusedError, update, WorkflowRuntime } from "raftwork";
 import { z } from "zod";
 
-/** Small, to show the change of runs. `ctx.history.continueAsNewSuggested` would do alone. */
+/** Small, to show the change of runs. With 1,000, an idle account still replays quickly. */
 const BOOKINGS_PER_RUN = 100;
 
 /** Stands for a bank's API, which would get the step's `idempotencyKey`. */
