@@ -8,6 +8,8 @@ export interface Figure {
   readonly metric: string;
   readonly value: number;
   readonly unit: string;
+  /** A higher value is marked. */
+  readonly max?: number;
 }
 
 /** The value below which `share` of the samples lie; NaN for none. */
@@ -17,12 +19,22 @@ export function percentile(samples: Float64Array, share: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? Number.NaN;
 }
 
+/** Processor time of this thread; NaN where the system does not report it. */
+export function threadCpuMs(): number {
+  try {
+    return Number.parseInt(readFileSync("/proc/thread-self/schedstat", "latin1"), 10) / 1e6;
+  } catch {
+    return Number.NaN;
+  }
+}
+
 /** Prints a figure as one JSON line or as readable text. */
 export function print(figure: Figure, isJson: boolean): void {
   const value = Number(figure.value.toPrecision(5));
+  const mark = value > (figure.max ?? Infinity) ? `  ABOVE ${figure.max}` : "";
   const line = isJson
     ? JSON.stringify({ ...figure, value })
-    : `${nameOf(figure)} ${value} ${figure.unit}`;
+    : `${nameOf(figure)} ${value} ${figure.unit}${mark}`;
   process.stdout.write(`${line}\n`);
 }
 

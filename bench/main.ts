@@ -75,6 +75,8 @@ Benchmarks (default: --workload W1 --nodes 1):
   --backup 1000                               backing up and restoring that many MB
   --records [--nodes 3]                       steps that return 20 and 200 KB of API records
   --counts [--nodes 3]                        bytes allocated and functions called, a step and a run
+  --growth [--shapes steps,graph-rows]        time for each item of the guide's shapes, at a usual size and at
+      [--size 500]                            ten times that, cached and evicted; --shapes takes starts of names
   --compare A.json B.json [--growth-max 10]   ratios of two outputs of --json; fails above that percentage
 
 Options:
@@ -127,6 +129,9 @@ const { values, positionals } = parseArgs({
     backup: { type: "string" },
     records: { type: "boolean" },
     counts: { type: "boolean" },
+    growth: { type: "boolean" },
+    shapes: { type: "string", default: "" },
+    size: { type: "string" },
     compare: { type: "string" },
     "growth-max": { type: "string" },
     nodes: { type: "string", default: "1" },
@@ -237,7 +242,7 @@ const SIZED = [
 function chosen(): Benchmark {
   const { workload } = values;
   const options = [
-    ...(["workload", "counts", "records"] as const),
+    ...(["workload", "counts", "records", "growth"] as const),
     ...SIZED.map(({ option }) => option),
   ];
   const found = options.filter((option) => values[option] !== undefined);
@@ -251,6 +256,11 @@ function chosen(): Benchmark {
   if (values.records === true) {
     const nodes = oneOf("nodes", ["1", "3"]);
     return (tree) => measureRecords(Number(nodes), tree);
+  }
+  if (values.growth === true) {
+    const size = values.size === undefined ? undefined : count("size", values.size, 2);
+    // Loaded on use, so that other benchmarks do not have the AI SDK in their heap.
+    return async () => (await import("./growth.ts")).measureGrowth(values.shapes.split(","), size);
   }
   for (const { option, min, measure } of SIZED) {
     const text = values[option];

@@ -3,11 +3,11 @@
  * sends the requests of the page. Checked: it receives every event, and the last value whole.
  */
 import { execFile } from "node:child_process";
-import { readFileSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { promisify } from "node:util";
 import { defineWorkflow, signal, WorkflowRuntime } from "raftwork";
 import { serve } from "raftwork/server";
-import type { Figure } from "./figures.ts";
+import { type Figure, threadCpuMs } from "./figures.ts";
 import { makeDirectory } from "./node.ts";
 
 const MIB = 1024 * 1024;
@@ -129,13 +129,4 @@ export function watchMainThread(): () => { wallMs: number; cpuMs: number } {
     clearInterval(timer);
     return longest;
   };
-}
-
-/** Processor time of this thread; NaN where the system does not report it. */
-function threadCpuMs(): number {
-  try {
-    return Number.parseInt(readFileSync("/proc/thread-self/schedstat", "latin1"), 10) / 1e6;
-  } catch {
-    return Number.NaN;
-  }
 }
