@@ -206,6 +206,8 @@ export interface OperationHooks {
   readonly failed?: (failure: Failure, operation: Operation) => void;
   /** Called when the operation is cancelled without an outcome, before its promise rejects. */
   readonly cancelled?: () => void;
+  /** Called when the operation's promise resolves or rejects, for whatever reason. */
+  readonly settled?: (operation: Operation) => void;
 }
 
 export interface OperationOptions {
@@ -462,12 +464,14 @@ export class Operation {
   resolve(value: unknown): void {
     if (this.#state !== "pending") return;
     this.#state = "resolved";
+    this.#hooks?.settled?.(this);
     this.#resolve(value);
   }
 
   reject(error: unknown): void {
     if (this.#state !== "pending") return;
     this.#state = "rejected";
+    this.#hooks?.settled?.(this);
     // The function may await the promise only in a later turn. Until then, Node.js would report the rejection as unhandled.
     void suppressUnhandled(this.promise);
     this.#reject(error);

@@ -90,7 +90,10 @@ interface Mailbox {
   readonly name: string;
   received: number;
   buffered: ReceivedSignal[];
-  waits: Operation[];
+  /** The waits that are not settled, oldest first. */
+  readonly waits: Operation[];
+  /** Number of waits at the front that are known to have lost a race. A loop over a race leaves one in each iteration. */
+  lost: number;
   handler: SignalHandler | null;
   /** Stays set after the handler is removed. A run that continues as new concludes from it that the next run will handle this name. */
   hadHandler?: true;
@@ -107,7 +110,7 @@ const UNCONSUMED_MAX = 100;
 export class Signals {
   readonly #owner: SignalsOwner;
   readonly #boxes = new SmallMap<Mailbox>();
-  #hasWaited = false;
+  #waits = 0;
   #handlers = 0;
   #running = 0;
   #received = 0;
@@ -208,30 +211,18 @@ export class Signals {
 
   /** True while the function waits for a signal. */
   get hasOpenWait(): boolean {
-    if (!this.#hasWaited) return false;
-    for (const { waits } of this.#boxes.values()) {
-      if (waits.some((operation) => !operation.isSettled)) return true;
-    }
-    return false;
+    return this.#waits > 0;
   }
 
   /** True if the next signal of a name would go to a wait. */
   isAwaited(name: string): boolean {
-    return this.#boxes.get(name)?.waits.some(isAwaited) === true;
+    const box = this.#boxes.get(name);
+    return box !== undefined && nextWait(box) !== undefined;
   }
 
   /** Returns the pending waits for signals. */
   openWaits(): Operation[] {
-    const waits = Array.from(this.#boxes.values(), (box) => box.waits).flat();
-    return waits.filter((operation) => !operation.isSettled);
-  }
-
-  /** Takes the oldest buffered signal of a name for a wait that lost a race and is awaited again; undefined if there is none. */
-  takeFor(name: string, wait: Operation): ReceivedSignal | undefined {
-    const box = this.#boxes.get(name);
-    if (box === undefined || wait.isSettled || box.buffered.length === 0) return undefined;
-    box.waits = box.waits.filter((operation) => operation !== wait);
-    return box.buffered.shift();
+    return Array.from(this.#boxes.values(), (box) => box.waits).flat();
   }
 
   /** Removes and returns the first buffered signal of a name. */
@@ -245,7 +236,7 @@ export class Signals {
 
   /** Removes and returns the oldest buffered signal that has a wait, and that wait. Null if there is none, or an earlier update comes first. */
   takeOldest(): { readonly wait: Operation; readonly signal: ReceivedSignal } | null {
-    const box = this.#oldest(({ waits }) => waits.some(isAwaited));
+    const box = this.#oldest((one) => nextWait(one) !== undefined);
     const update = this.decision === null ? undefined : this.#firstBuffered()?.buffered[0];
     const signal = box?.buffered[0];
     if (box === undefined || signal === undefined || signal.place > (update?.place ?? Infinity))
@@ -257,7 +248,7 @@ export class Signals {
   /** True if a newer wait for this name, from a later turn, is open too. `wait` has then probably taken a signal that was meant for it. */
   hasLaterWait(name: string, { calledAfterSeq }: Operation): boolean {
     const last = this.#boxes.get(name)?.waits.at(-1);
-    return last !== undefined && last.calledAfterSeq > calledAfterSeq && isAwaited(last);
+    return last !== undefined && last.calledAfterSeq > calledAfterSeq && hasListener(last.promise);
   }
 
   /** @throws {InvalidArgumentError} when the name has a handler. */
@@ -272,8 +263,25 @@ export class Signals {
 
   /** Appends a pending wait. */
   wait(name: string, operation: Operation): void {
-    this.#hasWaited = true;
+    this.#waits += 1;
     this.#box(name).waits.push(operation);
+  }
+
+  /** Removes a wait that has got its signal, timed out or been cancelled. */
+  waitSettled(wait: Operation): void {
+    const box = this.#boxes.get(wait.name);
+    if (box === undefined) return;
+    const at = box.waits[box.lost] === wait ? box.lost : box.waits.indexOf(wait);
+    if (at < 0) return;
+    box.waits.splice(at, 1);
+    if (at < box.lost) box.lost -= 1;
+    this.#waits -= 1;
+  }
+
+  /** Called when a wait that lost a race is awaited again. */
+  waitResumed({ name }: Operation): void {
+    const box = this.#boxes.get(name);
+    if (box !== undefined) box.lost = 0;
   }
 
   /**
@@ -282,7 +290,7 @@ export class Signals {
    */
   handle(name: string, handler: SignalHandler, kind: MessageKind = "signal"): void {
     const box = this.#box(name, kind);
-    const isWaited = box.waits.some((operation) => !operation.isSettled);
+    const isWaited = box.waits.length > 0;
     if (this.#handlerOf(box) !== null || isWaited) {
       throw new InvalidArgumentError({
         field: kind === "signal" ? "ctx.onSignal: name" : "ctx.onUpdate: name",
@@ -372,6 +380,7 @@ export class Signals {
     }
     this.#boxes.clear();
     this.#handlers = 0;
+    this.#waits = 0;
     this.decision = null;
   }
 
@@ -404,7 +413,15 @@ export class Signals {
     const key = keyOf(name, kind);
     const known = this.#boxes.get(key);
     if (known !== undefined) return known;
-    const box: Mailbox = { kind, name, received: 0, buffered: [], waits: [], handler: null };
+    const box: Mailbox = {
+      kind,
+      name,
+      received: 0,
+      buffered: [],
+      waits: [],
+      lost: 0,
+      handler: null,
+    };
     this.#boxes.set(key, box);
     return box;
   }
@@ -541,16 +558,10 @@ function copyForBuffer({ payload, requestId, ...received }: ReceivedSignal): Rec
   return { ...received, payload: ownCopy(payload), requestId: id };
 }
 
-function isAwaited({ isSettled, promise }: Operation): boolean {
-  return !isSettled && hasListener(promise);
-}
-
-/**
- * Removes and returns the oldest wait that code still listens to. Waits that timed out or were cancelled are dropped. Those that lost a
- * race keep their position, because they may be awaited again.
- */
+/** Returns the oldest wait that code still listens to. Those that lost a race keep their position, because they may be awaited again. */
 function nextWait(box: Mailbox): Operation | undefined {
-  box.waits = box.waits.filter((operation) => !operation.isSettled);
-  const at = box.waits.findIndex(({ promise }) => hasListener(promise));
-  return at < 0 ? undefined : box.waits.splice(at, 1)[0];
+  for (; ; box.lost += 1) {
+    const wait = box.waits[box.lost];
+    if (wait === undefined || hasListener(wait.promise)) return wait;
+  }
 }

@@ -87,18 +87,17 @@ export function waitForSignal<P>(
   }
   // Any pending operation may be put in a `Promise.race` with this wait. Track their listeners, to notice when the wait has lost and must
   // not consume a signal.
-  if (!signals.hasOpenWait) {
-    for (const { promise } of executor.operations.pending())
-      void trackUnder(executor.call.rules, promise);
-  }
-  const operation = calls.create(base, { name, work });
+  if (!signals.hasOpenWait) executor.operations.trackPending(executor.call.rules);
+  const hooks = { settled: (wait: Operation) => signals.waitSettled(wait) };
+  const operation = calls.create(base, { name, work, hooks });
   if (!operation.isSettled) {
     signals.wait(name, operation);
     executor.continuation.waitStarted();
     if (!isEarly && signals.hasBuffered(name)) void takeBuffered(executor);
     // A wait that has lost a race is skipped by signals. If it is awaited again, give it one that was buffered meanwhile.
     whenObservedAgain(operation.promise, () => {
-      const missed = executor.isActing() ? signals.takeFor(name, operation) : undefined;
+      signals.waitResumed(operation);
+      const missed = executor.isActing() && !operation.isSettled ? signals.take(name) : undefined;
       if (missed !== undefined) settleWait(executor, operation, missed);
     });
   }
