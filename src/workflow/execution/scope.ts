@@ -148,6 +148,13 @@ export class Scope {
     return (this.#isShielded && !this.#hasEnded) || this.#parent.isShieldedFrom(top);
   }
 
+  /** Returns this scope and those around it, without the root. */
+  *chain(): Iterable<Scope> {
+    if (this.#parent === null) return;
+    yield this;
+    yield* this.#parent.chain();
+  }
+
   /** Returns the outermost handler calls that a cancellation of this scope would reach. */
   handlerCalls(): Scope[] {
     if (handlersAround(this) > 0) return [this];
