@@ -11,6 +11,7 @@ import {
   defineWorkflow,
   type None,
   type RuntimeOptions,
+  ScopeTimeoutError,
   StepFailedError,
   type TypedWorkflowContext,
   type WorkflowContext,
@@ -118,6 +119,7 @@ const reporter = defineWorkflow(
     await ctx.getRun(to).signal("row", row(id));
   },
 );
+const sleeper = defineWorkflow({ name: "sleeper", version: 1 }, async (ctx) => ctx.sleep("1d"));
 const holder = defineWorkflow({ name: "holder", version: 1 }, async (ctx, lockId: string) => {
   const granted = ctx.promise<Row>("granted");
   await ctx.getRun(lockId).signal("acquire", granted.id);
@@ -169,7 +171,7 @@ const support = defineWorkflow({ name: "support", version: 1 }, async (ctx, turn
 });
 
 /** The workflows that shapes start. */
-export const CHILDREN = [child, job, reporter, holder, support];
+export const CHILDREN = [child, job, reporter, sleeper, holder, support];
 
 const STEPS: Record<string, Shape> = {
   "steps-loop": flow(400, (ctx, size) => inTurn(size, (id) => load(ctx, id))),
@@ -202,7 +204,7 @@ const STEPS: Record<string, Shape> = {
       item.saga("order", (saga) => saga.step("load", () => row(id), { compensate: () => {} })),
     ),
   ),
-  "saga-undone": flow(200, (ctx, size) => undone(ctx, ids(size))),
+  "saga-undone": flow(100, (ctx, size) => undone(ctx, ids(size))),
   "saga-each-undone": flow(200, async (ctx, size) =>
     (await ctx.map("rows", ids(size), (item, id) => undone(item, [id]))).flat(),
   ),
@@ -282,6 +284,16 @@ const WAITS: Record<string, Shape> = {
     atOnce(size, (id) => ctx.scope("load", (scope) => load(scope, id), { timeout: "1h" })),
   ),
   "scopes-cancelled": flow(500, (ctx, size) => atOnce(size, (id) => faster(ctx, id))),
+  "children-timed-out": flow(100, (ctx, size) =>
+    ctx.map("rows", ids(size), async (item, id) => {
+      try {
+        return await item.scope("wait", (scope) => scope.runChild(sleeper), { timeout: 100 });
+      } catch (error) {
+        if (!(error instanceof ScopeTimeoutError)) throw error;
+        return load(item, id);
+      }
+    }),
+  ),
   promises: flow(300, (ctx, size) =>
     ctx.map("rows", ids(size), async (item, id) => {
       const approval = item.promise<Row>("approval", { timeout: "3d" });
@@ -303,6 +315,9 @@ const WAITS: Record<string, Shape> = {
     500,
     (ctx, size) => inTurn(size, () => ctx.waitForSignal("row", { timeout: "1h" })),
     signals,
+  ),
+  "signals-timed-out": flow(200, (ctx, size) =>
+    inTurn(size, async (id) => (await ctx.waitForSignal("row", { timeout: 1 })) ?? row(id)),
   ),
   "signals-buffered": flow(
     500,

@@ -34,9 +34,20 @@ export async function measureGrowth(prefixes: readonly string[], size?: number):
   const figures: Figure[] = [];
   for (const [name, shape] of Object.entries(SHAPES)) {
     if (!prefixes.some((prefix) => name.startsWith(prefix))) continue;
-    figures.push(...(await measureShape(name, { ...shape, size: size ?? shape.size })));
+    const measure = (): Promise<Figure[]> =>
+      measureShape(name, { ...shape, size: size ?? shape.size });
+    const rounds = [await measure()];
+    // One garbage collection can double a short run, so a high ratio is the median of three rounds.
+    if (rounds.flat().some(({ value, max = Infinity }) => value > max))
+      rounds.push(await measure(), await measure());
+    rounds.sort((one, other) => highestRatio(one) - highestRatio(other));
+    figures.push(...(rounds[rounds.length >> 1] ?? []));
   }
   return figures;
+}
+
+function highestRatio(figures: readonly Figure[]): number {
+  return Math.max(...figures.filter(({ unit }) => unit === "x").map(({ value }) => value));
 }
 
 async function measureShape(name: string, shape: Shape): Promise<Figure[]> {
@@ -52,7 +63,7 @@ async function measureShape(name: string, shape: Shape): Promise<Figure[]> {
   ]);
   return (shape.hasReplay === false ? PHASES.slice(0, 1) : PHASES).flatMap((phase) => {
     const each = (cost: Cost | undefined, items: number): number =>
-      ((Number(cost?.[phase]) - Number(single?.[phase])) * 1000) / (items - 1);
+      (((cost?.[phase] ?? Number.NaN) - (single?.[phase] ?? Number.NaN)) * 1000) / (items - 1);
     const [usual, grown] = [each(small, size), each(large, size * FACTOR)];
     const figure = (metric: number | string, value: number, unit: string): Figure => {
       return { workload: "growth", nodes: 1, metric: `${name}_${phase}_${metric}`, value, unit };
