@@ -20,7 +20,7 @@
  */
 
 import { SCHEDULE_WORKFLOW } from "../model/base/names.ts";
-import type { RunRef, StreamWrite } from "../model/commands/command.ts";
+import type { Command, RunRef, StreamWrite } from "../model/commands/command.ts";
 import {
   ENVIRONMENT_CODEC,
   type EnvironmentSet,
@@ -92,6 +92,9 @@ import { type StreamedResult, streamedResult } from "./streams.ts";
 import { applyUnhandled } from "./unhandled.ts";
 
 export type { RunView };
+
+/** The commands of a batch, in order, as far as the node that proposed them has decoded their bytes already. */
+export type OwnCommands = readonly ({ readonly decoded: Command | null } | null | undefined)[];
 
 /** The state machine of one group. */
 export class Machine {
@@ -311,7 +314,7 @@ export class Machine {
    * @throws {MalformedBytesError} if the bytes are not a batch of commands. Nothing has changed.
    * @throws {UnknownCommandError} if a newer version wrote one of the commands. Nothing has changed.
    */
-  apply(batch: { index: number; bytes: Uint8Array }): AppliedBatch {
+  apply(batch: { index: number; bytes: Uint8Array }, own: OwnCommands | null = null): AppliedBatch {
     invariant(!this.#isApplying, "the machine is in the middle of a batch, or one has failed");
     const decoded = decodeBatch(batch.bytes);
     const machineTime = Math.max(this.#machineTime, decoded.machineTime);
@@ -323,7 +326,7 @@ export class Machine {
       // it from the batch would keep the whole batch in memory.
       const record = encodeHistoryRecord(row);
       try {
-        const command = decodeCommandOf(record, encoded.length, at);
+        const command = own?.[position]?.decoded ?? decodeCommandOf(record, encoded.length, at);
         return { command, record, commandBytes: encoded.length };
       } catch (error) {
         this.failedPosition = position;

@@ -8,7 +8,7 @@ import { InvariantError } from "./assert.ts";
 
 const SLAB_BYTES = 16 * 1024;
 /** Largest piece that is allocated from a slab, in bytes. */
-const PIECE_BYTES_MAX = 4096;
+export const PIECE_BYTES_MAX = 4096;
 /** Longest ASCII string that is copied in a loop. For longer ones, the call into Node pays off. */
 const LOOP_CHARACTERS_MAX = 48;
 

@@ -30,6 +30,13 @@ export class TicketQueue<T> {
     return this.#first + this.#entries.length - 1;
   }
 
+  /** Returns the entries of the tickets, without removing them. */
+  peek(tickets: readonly number[]): (T | null | undefined)[] {
+    const entries: (T | null | undefined)[] = [];
+    for (const ticket of tickets) entries.push(this.#entries[ticket - this.#first]);
+    return entries;
+  }
+
   /** Removes and returns an entry; undefined if it was already taken or never existed. */
   take(ticket: number): T | undefined {
     const at = ticket - this.#first;

@@ -7,8 +7,8 @@ export function recordLog({ prototype }: typeof Machine): () => Uint8Array[] {
   const log = new Map<number, Uint8Array>();
   // oxlint-disable-next-line typescript/unbound-method -- it is called with its `this` below
   const { apply } = prototype;
-  prototype.apply = function (batch) {
-    const applied = apply.call(this, batch);
+  prototype.apply = function (batch, own) {
+    const applied = apply.call(this, batch, own);
     log.set(batch.index, Uint8Array.from(batch.bytes));
     return applied;
   };

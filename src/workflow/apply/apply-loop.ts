@@ -366,7 +366,7 @@ export class ApplyLoop implements LogSink {
       () => `committed index ${index}, expected ${this.#appliedIndex + 1}`,
     );
     // Entries that the log writes itself, such as the first of a term, have no commands but still advance the applied index.
-    const applied = bytes.length === 0 ? NOTHING : this.#apply({ index, bytes });
+    const applied = bytes.length === 0 ? NOTHING : this.#apply(batch);
     const { changes, results, effects } = applied;
     this.#sliceCommands += results.length;
     this.overlay.apply(changes, index);
@@ -378,9 +378,9 @@ export class ApplyLoop implements LogSink {
     this.#maybeDispatch();
   }
 
-  #apply(entry: { index: number; bytes: Uint8Array }): typeof NOTHING {
+  #apply(entry: CommittedBatch): typeof NOTHING {
     try {
-      return this.#machine.apply(entry);
+      return this.#machine.apply(entry, entry.tickets && this.#proposals.commandsOf(entry.tickets));
     } catch (error) {
       this.#hasFailed = true;
       const failed = commandNames(entry)[this.#machine.failedPosition];

@@ -13,6 +13,7 @@
 import { APPLIED, type BatchChanges } from "../../machine/batch-changes.ts";
 import { withCorrections } from "../../machine/corrections.ts";
 import type { CommandResult } from "../../machine/effects.ts";
+import type { OwnCommands } from "../../machine/machine.ts";
 import { type Command, checkCommand, encodeCommand } from "../../model/commands/command.ts";
 import {
   type CommandLevels,
@@ -26,6 +27,7 @@ import type {
 } from "../../model/state/replicated-log.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
+import { PIECE_BYTES_MAX } from "../../util/slab.ts";
 import { TicketQueue } from "../../util/ticket-queue.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
 import { LARGE_BYTES, LargeProposals } from "./large-proposals.ts";
@@ -58,6 +60,8 @@ export const NO_OWNER: ProposalOwner = Object.freeze({ proposalSettled: () => {}
 
 interface ProposalRequest {
   readonly command: Uint8Array;
+  /** Null for a large command, whose bytes the decoded form would keep in memory beside those of its history row. */
+  readonly decoded: Command | null;
   readonly term: number;
   readonly source: ProposalSource;
   readonly owner: ProposalOwner;
@@ -174,8 +178,9 @@ export class Proposals {
     }
     const marked = withCorrections(decoded, this.#state, this.#knownLevel);
     const command = marked === decoded ? encoded : encodeCommand(marked);
+    const kept = marked === decoded && command.length <= PIECE_BYTES_MAX ? decoded : null;
     // One object serves as the log's proposal and as the entry in `#requests`, which saves an allocation for every command.
-    this.#submit({ command, term, source, owner, ticket: NO_TICKET }, decoded);
+    this.#submit({ command, decoded: kept, term, source, owner, ticket: NO_TICKET }, decoded);
     return null;
   }
 
@@ -202,6 +207,11 @@ export class Proposals {
       this.#timedSince = this.#scheduler.now();
     }
     this.#log.propose(request);
+  }
+
+  /** Returns the commands of a batch as they were decoded for their check. */
+  commandsOf(tickets: readonly number[]): OwnCommands {
+    return this.#requests.peek(tickets);
   }
 
   /** Gives the owners their results when a batch of this node's proposals has been applied. */
