@@ -1,7 +1,9 @@
 /** Goal: a run that ends without acting on a signal says so, and a healthy one raises no alarm. Method: one node, on virtual time. */
 import { defineWorkflow } from "raftwork";
 import { TestCluster, TestRuntime } from "raftwork/testing";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { checkCommand } from "../../src/model/commands/command.ts";
+import { Proposals } from "../../src/workflow/leader/proposals.ts";
 import { recordingLogger } from "../support/recording-logger.ts";
 import { range } from "../support/suite.ts";
 
@@ -319,15 +321,19 @@ test("a repeat reaches the next run at whichever moment it meets the end", async
   });
   await using cluster = await TestCluster.open({ workflows: [account] });
   const signal = { name: "pay", signalId: "1" };
-  for (const delayMs of [0, 1, 2, 3]) {
+  using proposals = vi.spyOn(Proposals.prototype, "propose");
+  for (const [round, delayMs] of [0, 0, 0, 0, 0, 1, 2, 3].entries()) {
     for (const end of ["cancel", "terminate"]) {
-      const workflowId = `${end} ${delayMs}`;
+      const workflowId = `${end} ${round}`;
       const pay = () => cluster.startWorkflow(account, null, { workflowId, signal });
       const run = await cluster.startWorkflow(account, null, { workflowId });
       await pay();
       const ended = run[end]();
       if (end === "cancel") await ended;
       await Promise.all([ended, cluster.sleep(delayMs).then(pay)]);
+      // A repeat that overtakes the termination on the network is an ordinary duplicate.
+      const types = proposals.mock.calls.map(([command]) => checkCommand(command).type);
+      if (types.lastIndexOf("RunStart") < types.lastIndexOf("Terminate")) await pay();
       await cluster.sleep("3s");
       expect(booked.splice(0)).toEqual([workflowId]);
     }
