@@ -95,7 +95,7 @@ const item = fc.oneof(
     Buffer.from("ab"),
     new URL("https://example.com/"),
     new Set([{ at: new Date(2), price: new Cents(3) }]),
-    Object.assign(new RangeError("late"), { stack: "", details: { at: new Date(4) } }),
+    Object.assign(new RangeError("late"), { stack: "at the door", details: { at: new Date(4) } }),
     datedRows(40),
   ),
   fc

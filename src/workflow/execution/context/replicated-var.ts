@@ -166,7 +166,6 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     if (made !== null) {
       addAssignment(this.#parts(), made);
       this.#pending.add(made);
-      if (!isAppend) this.#list = null;
     }
     const revert = (): void => {
       if (made !== null && this.#pending.delete(made)) this.#changed();
@@ -200,6 +199,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
       made.copy =
         isAppend && made.template === undefined && valueTypes.size === 0 ? decoded : undefined;
       addAssignment(this.#consumed, made);
+      if (!isAppend) this.#list = null;
     } else {
       addAssignment(this.#consumed, { number, isAppend: !!isAppend, payload: ownCopy(payload) });
       this.#changed();
