@@ -175,14 +175,13 @@ function copiedInstance(value: object, depth: number, walk: Walk): unknown {
   if (value instanceof StoredForm)
     return storedAs(value.type, copied(value.stored, depth, walk), walk);
   if (value instanceof EncodedInstance) return copiedExactly(value, depth, walk);
-  const name = decodedClass(value);
   const type = walk.accepts === "rich" ? undefined : findType(value);
   if (type !== undefined) {
-    const isCertain = type.always === true || (name === null && errorClassBack(value) === null);
-    if (!isCertain) return copiedExactly(value, depth, walk);
+    if (type.always !== true && !needsType(value)) return copiedExactly(value, depth, walk);
     const parts = { [TYPE_KEY]: type.name, value: unguarded(() => type.encode(value)) };
     return storedAs("instance", copiedFields(parts, depth, walk), walk);
   }
+  const name = decodedClass(value);
   if (name === "Object") return copiedFields(value, depth, walk);
   if (name === "Array") return copiedItems(value, depth, walk);
   if (name === "Date" && Object.keys(value).length === 0) {
@@ -202,6 +201,18 @@ function copiedInstance(value: object, depth: number, walk: Walk): unknown {
   walk.left -= value.byteLength;
   if (walk.left < 0) return NOT_PLAIN;
   return storedAs("bytes", textOfBytes(value, name), walk);
+}
+
+/** Cache of `needsType`, which lists the methods of a class. That of decimal.js has a hundred. */
+const typedPrototypes = new WeakSet<object>();
+
+/** True if no instance of this class can be stored without a type. */
+function needsType(value: object): boolean {
+  const prototype = Object.getPrototypeOf(value) as object;
+  if (typedPrototypes.has(prototype)) return true;
+  if (decodedClass(value) !== null || errorClassBack(value) !== null) return false;
+  typedPrototypes.add(prototype);
+  return true;
 }
 
 /** The characters of the date that is being written. */
