@@ -13,10 +13,23 @@ export type Container = Record<string | symbol, unknown>;
 
 /** Number of ordinary copies that a caller makes before lazy ones. So code that reads a value only a few times never gets a proxy. */
 export const EAGER_COPIES = 8;
+/** Number of fields and items above which a copy may be lazy. */
+export const EAGER_SIZE_MAX = 500;
 
 const HANDLER = Symbol("lazy copy");
 const NO_TRAPS = {};
 let areClonesWrapped = false;
+
+/** Versions of the array methods that visit many items. They bypass the proxy once it is filled, which is ten times as fast. */
+const SCANS = new Map<unknown, unknown>();
+const SCAN_NAMES =
+  "every filter find findIndex findLast flatMap forEach includes indexOf map reduce some values";
+for (const name of SCAN_NAMES.split(" ")) {
+  const method = Reflect.get(Array.prototype, name) as () => unknown;
+  SCANS.set(method, function (this: unknown, ...args: unknown[]): unknown {
+    return Reflect.apply(method, handlerOf(this)?.scanned() ?? this, args);
+  });
+}
 
 /** Returns a lazy copy, which makes its parts with `copy`. */
 export function lazyCopy(
@@ -25,15 +38,20 @@ export function lazyCopy(
   isFrozen = false,
 ): object {
   if (!areClonesWrapped) wrapClones();
-  const handler = new Handler(source as Container, copy, isFrozen);
   const target = (Array.isArray(source) ? [] : {}) as Container;
   // `console.log` bypasses the traps of all proxies in Node 26, and of the outermost one up to Node 24. `console.dir` ignores the hook.
   target[inspect.custom] = inspected;
+  const handler = new Handler(source as Container, target, copy, isFrozen);
   return new Proxy(new Proxy(target, handler), NO_TRAPS);
 }
 
 function inspected(this: object): object {
-  return Array.isArray(this) ? [...(this as unknown[])] : { ...this };
+  return shallowCopy(this);
+}
+
+/** Copies one level. */
+export function shallowCopy(value: object): Container {
+  return (Array.isArray(value) ? [...(value as unknown[])] : { ...value }) as Container;
 }
 
 /** If `value` is a lazy copy of `source` that still has the same keys, returns the only parts that can differ. */
@@ -52,13 +70,21 @@ class Handler implements ProxyHandler<Container> {
   readonly source: Container;
   /** The parts that were read or replaced. Null once the target is filled. */
   parts: Map<string, unknown> | null = new Map();
+  readonly #target: Container;
+  #reads = 0;
   /** Null for an object. */
   readonly #length: number | null;
   readonly #copy: (part: unknown) => unknown;
   readonly #isFrozen: boolean;
 
-  constructor(source: Container, copy: (part: unknown) => unknown, isFrozen: boolean) {
+  constructor(
+    source: Container,
+    target: Container,
+    copy: (part: unknown) => unknown,
+    isFrozen: boolean,
+  ) {
     this.source = source;
+    this.#target = target;
     this.#length = Array.isArray(source) ? source.length : null;
     this.#copy = copy;
     this.#isFrozen = isFrozen;
@@ -67,7 +93,11 @@ class Handler implements ProxyHandler<Container> {
   get(target: Container, key: string | symbol, receiver: unknown): unknown {
     if (key === HANDLER) return this;
     if (this.parts !== null && this.#length !== null && key === "length") return this.#length;
-    if (!this.#isPart(key)) return Reflect.get(target, key, receiver);
+    if (!this.#isPart(key)) {
+      const value: unknown = Reflect.get(target, key, receiver);
+      return (typeof value === "function" && SCANS.get(value)) || value;
+    }
+    this.#reads += 1;
     const part = this.#part(key);
     if (part !== this.source[key]) this.parts?.set(key, part);
     return part;
@@ -111,6 +141,13 @@ class Handler implements ProxyHandler<Container> {
 
   preventExtensions(target: Container): boolean {
     return Reflect.preventExtensions(this.#filled(target));
+  }
+
+  /** Returns the filled target, unless the reads so far have cost less than filling it. */
+  scanned(): Container | null {
+    return this.parts === null || this.#reads >= (this.#length ?? Infinity)
+      ? this.#filled(this.#target)
+      : null;
   }
 
   #isPart(key: string | symbol): key is string {
@@ -168,6 +205,7 @@ function retryingClone(owner: object, name: string): void {
 /** Replaces the lazy copies in a value with ordinary objects, and copies the objects on the way to them. */
 function withoutProxies(value: unknown, seen: Map<object, object>): unknown {
   if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return value;
+  if (value instanceof Date || value instanceof Error) return value;
   if (seen.has(value)) return seen.get(value);
   let isChanged = handlerOf(value) !== undefined;
   const ordinary = (part: unknown): unknown => {
@@ -183,8 +221,10 @@ function withoutProxies(value: unknown, seen: Map<object, object>): unknown {
     const copy = begun(new Set());
     for (const part of value) copy.add(ordinary(part));
   } else {
-    const copy = begun(Array.isArray(value) ? [] : {});
-    for (const [key, part] of Object.entries(value)) define(copy, key, ordinary(part));
+    const copy = begun(
+      Array.isArray(value) ? Array<unknown>(value.length) : { ...value },
+    ) as Container;
+    for (const key of Object.keys(value)) copy[key] = ordinary((value as Container)[key]);
   }
   return isChanged ? seen.get(value) : begun(value);
 }

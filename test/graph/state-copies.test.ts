@@ -1,10 +1,11 @@
 // Goal: a fan-out over a large state costs what its nodes read, and each still has its own copy. Method: a registered type in each row
 // counts the copies. The heap's limit is reported as 2 MB, which some dozens of whole copies fill.
-import { inspect } from "node:util";
+import { inspect, types } from "node:util";
 import v8 from "node:v8";
 import { defineGraph, registerType } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { beforeEach, expect, test, vi } from "vitest";
+import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 
 beforeEach(() => {
   const small = { ...v8.getHeapStatistics(), heap_size_limit: 2_000_000 };
@@ -107,6 +108,20 @@ test.each([
   expect(await run(fanOut({ execute, concurrency: 1 }, 10), make())).toEqual(model);
 });
 
+test("a node that clones with a function that refuses a lazy copy succeeds at its retry", async () => {
+  const execute = (_ctx, state) => ({
+    update: { sum: Number(new v8.Serializer().writeValue(state)) },
+  });
+  expect((await run(fanOut({ execute, retry: { maximumAttempts: 2 } }, 20))).sum).toBe(20);
+});
+
+test("a node that reads all rows mostly gets ordinary copies", async () => {
+  const execute = (_ctx, { rows }) => ({
+    update: { sum: Number(rows.every(Boolean) && types.isProxy(rows)) },
+  });
+  expect((await run(fanOut({ execute }))).sum).toBeLessThan(ROWS / 20);
+});
+
 test("nodes that read all rows take turns when their copies would fill the heap", async () => {
   let [running, runningMax] = [0, 0];
   const execute = async (_ctx, { rows }, id) => {
@@ -130,13 +145,18 @@ test("nodes that hang hold up no other run, and those behind them do not start a
       return kind === "hangs" ? new Promise(() => {}) : { update };
     },
   });
-  await using runtime = await TestRuntime.open({ workflows: [graph] });
+  const lines: LogLine[] = [];
+  await using runtime = await TestRuntime.open({
+    workflows: [graph],
+    logger: recordingLogger(lines),
+  });
   const input = (kind) => ({ initialState: { rows: rowsWith(), sum: 0, kind } });
   const hanging = await runtime.startWorkflow(graph, input("hangs"));
   await runtime.runWorkflow(graph, input("ends"));
   const { hangs } = started;
   await hanging.terminate();
   await runtime.runWorkflow(graph, input("ends"));
+  expect(JSON.stringify(lines)).toContain("give the node a concurrency");
   expect(hangs).toBeLessThan(40);
   expect(started).toEqual({ hangs, ends: 2 * ROWS });
 });

@@ -49,11 +49,17 @@ describeModes(CALL_MODES, (mode, test) => {
 
   test("append: a query that changes a date in its copy does not change the function's", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      let held: { at: Date }[] = [];
+      ctx.onUpdate("read", {
+        handle: async (scoped) => {
+          await scoped.condition(() => held.length > 0);
+          return scoped.step("read", () => held[0].at.getTime());
+        },
+      });
       const list = await ctx.replicatedVar<{ at: Date }[]>("list", []);
       await list.append({ at: new Date(1) });
-      const [first] = list.value;
+      held = list.value;
       ctx.onQuery("later", () => list.value[0].at.setTime(2));
-      ctx.onUpdate("read", { handle: (scoped) => scoped.step("read", () => first.at.getTime()) });
       await ctx.waitForSignal("end");
     });
     await using runtime = await openIn(mode, [workflow]);

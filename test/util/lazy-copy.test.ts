@@ -29,6 +29,8 @@ const OPERATIONS = {
   push: (at) => at.push({ a: 1 }),
   splice: (at) => at.splice(1, 1),
   reverse: (at) => at.reverse().length,
+  scan: (at) => at.map((item) => at.indexOf(item)),
+  iterate: (at) => [...at],
   concat: (at) => [0].concat(at),
   spread: (at) => ({ ...at }),
   log: (at) => inspect(at, { depth: null }),

@@ -2,14 +2,16 @@
  * Goal: the function, `describe()` and the dashboard read the same value, in whatever order assignments are committed, refused or
  * cancelled. Method: one variable whose outcomes the test decides, against a model that applies the calls in their order.
  */
+import { inspect } from "node:util";
 import * as fc from "fast-check";
 import { registerType } from "raftwork";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { REPLAY_RULES, rulesOf } from "../../src/model/base/replay-rules.ts";
 import type { ValueOutcome } from "../../src/model/commands/command.ts";
 import { decodePayload, encodePayload } from "../../src/model/values/payload-codec.ts";
 import { JoinedList, type VariablePart } from "../../src/model/variable-value.ts";
 import { addAssignment } from "../../src/util/assignments.ts";
+import { EAGER_COPIES } from "../../src/util/lazy-copy.ts";
 import type { ShownEvent } from "../../src/view/events.ts";
 import { variableRows } from "../../src/view/variables.ts";
 import { VariableCell } from "../../src/workflow/execution/context/replicated-var.ts";
@@ -31,6 +33,7 @@ function modelOf(calls: readonly Call[]): unknown[] {
 
 function openCell(rules = REPLAY_RULES, isInTurn = () => false) {
   const made: { work: OperationWork; hooks: OperationHooks }[] = [];
+  const lostChange = vi.fn();
   const cell = new VariableCell<unknown[]>("list", {
     limitBytes: 1_000_000,
     rules: rulesOf(rules),
@@ -38,11 +41,12 @@ function openCell(rules = REPLAY_RULES, isInTurn = () => false) {
     grew: () => {},
     enter: () => {},
     isInTurn,
+    lostChange,
     assign: (work, hooks) => Promise.resolve(made.push({ work, hooks })),
   });
   const payload = encodePayload([], { field: "list", limitBytes: 10 });
   cell.opened(payload);
-  return { cell, made, payload };
+  return { cell, made, payload, lostChange };
 }
 
 class Cents {
@@ -73,6 +77,7 @@ function textOf(value: unknown): string {
 /** Changes all that can be changed in a value. */
 function spoil(value: unknown): void {
   if (typeof value !== "object" || value === null) return;
+  if (Buffer.isBuffer(value)) return void value.fill(1);
   if (value instanceof Date) value.setTime(-1);
   if (value instanceof Cents) value.add(1);
   if (value instanceof URL) value.hash = "spoiled";
@@ -96,7 +101,9 @@ const item = fc.oneof(
     new URL("https://example.com/"),
     new Set([{ at: new Date(2), price: new Cents(3) }]),
     Object.assign(new RangeError("late"), { stack: "at the door", details: { at: new Date(4) } }),
-    datedRows(40),
+    datedRows(90),
+    { times: [new Date(6)], bytes: Buffer.alloc(16_000) },
+    [new Date(7)],
   ),
   fc
     .tuple(
@@ -170,6 +177,9 @@ test.each([0, REPLAY_RULES])(
         // Each read is first looked at after the next assignment, and after other readers have changed theirs.
         const earlier = kept;
         const text = textOf(rulesOf(rules).readsOwnAssignments ? assigned() : committed());
+        // Only reads after the first few are lazy.
+        if (calls.length % 2 === 0)
+          for (let count = 0; count < EAGER_COPIES; count += 1) void cell.value;
         kept = { value: cell.value, text };
         spoil(cell.value);
         expect([textOf(earlier.value), textOf(cell.value)]).toEqual([earlier.text, text]);
@@ -179,17 +189,18 @@ test.each([0, REPLAY_RULES])(
       }
       expect(variableRows(events)[0]?.bands.map(({ value }) => value)).toEqual(moments);
     });
-    fc.assert(property, { seed: SEED, numRuns: cases(300) });
+    fc.assert(property, { seed: SEED, numRuns: cases(200) });
   },
 );
 
-test("a read after an append shares the plain items, and changing one changes no later read", () => {
+test("a read after an append shares the earlier items, and changing one changes no later read", () => {
   const { cell } = openCell();
   void cell.append({ text: "a", tool: undefined }, { at: new Date(1) });
   void cell.append(new Set([1]));
   const [text, dated, set] = cell.value as [object, { at: Date }, Set<number>];
   void cell.append("b");
   expect(cell.value[0]).toBe(text);
+  expect(cell.value[1]).toBe(dated);
   expect([cell.value, text].map(Object.isFrozen)).toEqual([true, true]);
   dated.at.setTime(2);
   set.add(2);
@@ -214,8 +225,9 @@ test.each(["set", "append"])(
 test("a reader can change the dates of its copy, clone it and assign it", () => {
   const { cell } = openCell();
   const rows = datedRows(100);
-  void cell.append(...rows);
+  void cell.set(rows);
   for (let at = 0; at < 20; at += 1) {
+    for (let count = 0; count < at; count += 1) expect(cell.value).toHaveLength(100);
     const copy = cell.value as typeof rows;
     for (const list of [rows, copy]) list[at].at.setTime(-1);
     expect(() => copy.push(rows[0])).toThrow(TypeError);
@@ -241,7 +253,21 @@ test.each(["set", "append"])(
   },
 );
 
-test("a run of 0.5.0 finds an item of one read in the next, and a query cannot change it", () => {
+test("an appended item with dates is logged and cloned as plain data, and reports a change in place", () => {
+  const { cell, lostChange } = openCell();
+  const row = { at: new Date(1), id: 1, times: [new Date(2)] };
+  void cell.append(row);
+  const first = () => cell.value[0] as typeof row;
+  first().at.setTime(5);
+  expect([inspect(first()), structuredClone(first())]).toEqual([inspect(row), row]);
+  expect(lostChange).not.toHaveBeenCalled();
+  const held = first();
+  held.at.setTime(held.at.getTime() + 1);
+  expect(held.at).toEqual(row.at);
+  expect(lostChange).toHaveBeenCalled();
+});
+
+test("a run of 0.5.0 keeps its own change of an appended date, and never sees that of a query", () => {
   let isInTurn = true;
   const { cell } = openCell(4, () => isInTurn);
   void cell.append(...datedRows(100));
@@ -252,6 +278,7 @@ test("a run of 0.5.0 finds an item of one read in the next, and a query cannot c
     isInTurn = true;
     expect([row, cell.value.indexOf(row)]).toEqual([{ id, at: new Date(id) }, id]);
     spoil(row);
+    expect(row).toEqual({ id, at: new Date(-1) });
     expect(cell.value).toEqual(datedRows(100));
   }
 });

@@ -5,6 +5,7 @@ import { EncodedInstance, reviveInstance, TYPE_KEY } from "./value-types.ts";
 
 /** Bytes that take about as much memory as one field or item. */
 export const BYTES_PER_PART = 32;
+const DATE_PARTS = 4;
 
 /** Returns true for an array or a plain object. Tests the length of the prototype chain, because a test runner has its own prototypes. */
 export function isContainer(value: object): value is Container {
@@ -14,11 +15,6 @@ export function isContainer(value: object): value is Container {
   return Array.isArray(value)
     ? Array.isArray(prototype)
     : Object.getPrototypeOf(prototype) === null;
-}
-
-/** Copies one level. */
-export function shallowCopy(value: Container): Container {
-  return (Array.isArray(value) ? [...(value as unknown[])] : { ...value }) as Container;
 }
 
 /** Returns a copy that may be changed. Instances of registered types are decoded anew. @throws as {@link encodePayload}. */
@@ -48,6 +44,7 @@ const largeCounts = new WeakMap<object, number>();
 /** Counts the fields and items in a value that does not change. Stops soon after `countMax`. */
 export function countParts(value: unknown, countMax: number): number {
   if (typeof value !== "object" || value === null || countMax < 1) return 1;
+  if (value instanceof Date) return DATE_PARTS;
   if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer)
     return 1 + value.byteLength / BYTES_PER_PART;
   const isList = Array.isArray(value) || value instanceof Map || value instanceof Set;

@@ -38,6 +38,8 @@ export interface VariableOptions {
   /** Once rewrites of a growing value have taken this many bytes of the history, `grew` is called, once, to warn the user. */
   readonly rewrittenBytesMax: number;
   readonly grew: (valueBytes: number) => void;
+  /** Called when code expects its change of a date to show in the item of a list. */
+  readonly lostChange: () => void;
   /** Without `readsOwnAssignments`, `value` shows the newest consumed assignment, and a cancellation discards the pending ones. */
   readonly rules: ReplayRules;
   /**
@@ -53,6 +55,8 @@ export interface VariableOptions {
 
 const GROWS =
   "a variable is stored whole with each assignment and keeps growing, which fills the history; use append() for a list, or a plain let";
+const LOST_CHANGE =
+  "a date of an appended item was changed in place, which does not change the item; keep the date in a const, or use update()";
 
 /** One assignment or append, with its decoded value cached for reads. */
 interface Part extends Assignment {
@@ -83,6 +87,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   /** Counter that numbers the assignments in the order of their calls. */
   #assignments = 0;
   #list: JoinedParts | null = null;
+  /** Number of reads since the whole value was last assigned. */
   #reads = 0;
   #growth: GrowthWatch | null = null;
 
@@ -96,8 +101,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     const [first] = parts;
     const isLazy = (this.#reads += 1) > EAGER_COPIES;
     if (first !== undefined && parts.length === 1) return read(this.#template(first), isLazy) as T;
-    const sharesDates = !this.#options.rules.copiesListItems && this.#options.isInTurn();
-    return this.#joined(parts).read(isLazy, sharesDates) as T;
+    return this.#joined(parts).read(isLazy, this.#options.isInTurn()) as T;
   }
 
   set(value: T): Promise<void> {
@@ -149,6 +153,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   #assign(value: unknown, call: "set" | "update" | "append"): Promise<unknown> {
     const outlivesCancel = this.#options.rules.readsOwnAssignments;
     const isAppend = call === "append";
+    if (!isAppend) this.#reads = 0;
     this.#assignments += 1;
     const number = this.#assignments;
     // Plain items are only copied here. The leader encodes them when it proposes, so followers and replays save that work.
@@ -245,8 +250,13 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   }
 
   #joined(parts: readonly Part[]): ListTemplate {
+    const { rules, lostChange } = this.#options;
     if (this.#list === null || parts[this.#list.count - 1] !== this.#list.last)
-      this.#list = { template: new ListTemplate(), count: 0, last: undefined };
+      this.#list = {
+        template: new ListTemplate(!rules.guardsListDates, lostChange),
+        count: 0,
+        last: undefined,
+      };
     const list = this.#list;
     for (; list.count < parts.length; list.count += 1) {
       list.last = parts[list.count] as Part;
@@ -271,12 +281,17 @@ export function openVariable<T>(
   const { executor, scope } = calls;
   const base = countedAs("var", name);
   const { rules } = executor.call;
+  let hasLostChange = false;
   const cell = new VariableCell<T>(name, {
     rules,
     limitBytes: executor.settings.payloadBytesMax,
     rewrittenBytesMax: executor.call.historyLimits.historyBytesMax / 10,
     grew: (valueBytes) => {
       executor.logger.warn({ variable: name, valueBytes }, GROWS);
+    },
+    lostChange: () => {
+      if (!hasLostChange) executor.logger.warn({ variable: name }, LOST_CHANGE);
+      hasLostChange = true;
     },
     enter: (call) => {
       executor.enter(call);

@@ -1,15 +1,12 @@
 /**
- * Gives each read of a variable a private copy, at a cost that does not grow with the value.
+ * Keeps the reads of a variable from changing each other, at a cost that does not grow with the value.
  *
  * A value is decoded once, into a "template". Plain data in it is frozen, and all reads share it. What cannot be frozen, such as a date,
  * is wrapped in `Unshared`, and so are the arrays and objects around it. No reader gets those, only copies.
  */
-import { types } from "node:util";
-import { countParts, deepCopy, isContainer, shallowCopy } from "../../../model/values/deep-copy.ts";
-import { type Container, lazyCopy } from "../../../util/lazy-copy.ts";
-
-/** Number of fields and items above which a copy may be lazy. */
-const EAGER_SIZE_MAX = 100;
+import { inspect, types } from "node:util";
+import { countParts, deepCopy, isContainer } from "../../../model/values/deep-copy.ts";
+import { type Container, EAGER_SIZE_MAX, lazyCopy, shallowCopy } from "../../../util/lazy-copy.ts";
 
 /** A part of a template that each read copies. */
 class Unshared {
@@ -20,11 +17,18 @@ class Unshared {
   size: number;
   /** The last result of `readShared`. */
   shared: unknown;
+  /** The form with getters that an item of a list has. */
+  sealed: object | undefined;
 
   constructor(source: object, keys: (string | number)[] | null, size: number) {
     this.source = source as Container;
     this.keys = keys;
     this.size = size;
+  }
+
+  /** Adds an item to an array. */
+  push(item: unknown): void {
+    if (Array.isArray(this.source)) this.count(this.source.push(item) - 1, item);
   }
 
   /** Counts a part of an array or object. */
@@ -81,23 +85,79 @@ function isUnchanged({ source, keys }: Unshared, copy: unknown): boolean {
   return keys.every((key) => isUnchanged(source[key] as Unshared, (copy as Container)[key]));
 }
 
-/** The template of a list that grows. */
+/** True if dates are the only unshared parts of a template. */
+function hasOnlyDates({ source, keys }: Unshared): boolean {
+  return keys?.every((key) => hasOnlyDates(source[key] as Unshared)) ?? types.isDate(source);
+}
+
+/** Makes `console.log` show dates instead of their getters. */
+const INSPECTION = {
+  value(this: object): object {
+    return shallowCopy(this);
+  },
+};
+
+/**
+ * The template of a list that grows. All reads share its items, also those with dates, because code scans such a list after each append
+ * and compares the items of different reads. So each date in an item is a getter, which returns a new one.
+ */
 export class ListTemplate {
-  readonly #items: unknown[] = [];
-  readonly #whole = new Unshared(this.#items, [], 1);
-  /** The result of all reads while the items are plain data. */
-  #frozen: readonly unknown[] | null = null;
+  readonly #items = new Unshared([], [], 1);
+  /** The items without getters, for `read` with `sharesDates`. */
+  readonly #originals: Unshared | null;
+  readonly #onLostChange: () => void;
+  /** The result of all reads while every item is shared. */
+  #frozen: unknown = null;
+  #reads = 0;
+
+  /** `onLostChange` is called when a reader changes a date, and then reads it from the same item again. */
+  constructor(mayShareDates: boolean, onLostChange: () => void) {
+    this.#originals = mayShareDates ? new Unshared([], [], 1) : null;
+    this.#onLostChange = onLostChange;
+  }
 
   /** Adds the items of a template. It has none if the assignment that made the variable a list was refused. */
   append(template: unknown): void {
-    for (const item of itemsIn(template) ?? []) this.#whole.count(this.#items.push(item) - 1, item);
+    for (const item of itemsIn(template) ?? []) {
+      const isSealed = item instanceof Unshared && item.keys !== null && hasOnlyDates(item);
+      this.#items.push(isSealed ? (item.sealed ??= this.#sealed(item)) : item);
+      this.#originals?.push(item);
+    }
     this.#frozen = null;
   }
 
-  /** Returns a frozen copy. Reads with `sharesDates` get the same items as each other. */
+  /** Returns a frozen copy. */
   read(isLazy: boolean, sharesDates: boolean): unknown {
-    if (this.#whole.keys?.length === 0)
-      return (this.#frozen ??= Object.freeze(this.#items.slice()));
-    return read(this.#whole, isLazy, sharesDates ? readShared : undefined);
+    this.#reads += 1;
+    if (sharesDates && this.#originals?.keys?.length)
+      return read(this.#originals, false, readShared);
+    return this.#items.keys?.length
+      ? read(this.#items, isLazy)
+      : (this.#frozen ??= readAll(this.#items));
+  }
+
+  #sealed({ source, keys }: Unshared): object {
+    const copy = shallowCopy(source);
+    for (const key of keys ?? []) {
+      const part = source[key] as Unshared;
+      if (part.keys !== null) copy[key] = this.#sealed(part);
+      else Object.defineProperty(copy, key, { get: this.#getterOf(Number(part.source)) });
+    }
+    return Object.freeze(Object.defineProperty(copy, inspect.custom, INSPECTION));
+  }
+
+  #getterOf(time: number): () => Date {
+    // Two dates, because `item.at.setDate(item.at.getDate() + 1)` changes the one before the last.
+    let last: Date | null = null;
+    let previous: Date | null = null;
+    let reads = 0;
+    return () => {
+      if (reads !== this.#reads) last = previous = null;
+      if ((last?.getTime() ?? time) !== time || (previous?.getTime() ?? time) !== time)
+        this.#onLostChange();
+      reads = this.#reads;
+      previous = last;
+      return (last = new Date(time));
+    };
   }
 }
