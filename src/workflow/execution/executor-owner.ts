@@ -4,6 +4,7 @@ import type { StepFn } from "../../api/context.ts";
 import type { AnyWorkflowFn } from "../../api/definition.ts";
 import type { LayeredStep, StepWrapper } from "../../api/interceptors.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
+import { PAYLOAD_BYTES_MAX } from "../../model/base/limits.ts";
 import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { CallGuard } from "./call-guard.ts";
@@ -164,4 +165,9 @@ export function intercepted(
     ...options,
     work: { ...work, fn: interceptStep?.(name, fn, wrap, work.undoes) ?? wrap(fn) },
   };
+}
+
+/** Returns the limit of a run's values. A lowered `payloadBytesMax` is for users' values, and may not hold a schedule's own state. */
+export function payloadLimit(run: { readonly workflowName: string }, limitBytes: number): number {
+  return Math.max(limitBytes, run.workflowName === SCHEDULE_WORKFLOW ? PAYLOAD_BYTES_MAX : 0);
 }

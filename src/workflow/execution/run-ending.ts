@@ -33,6 +33,7 @@ import { checkBoolean } from "./context/scope-operations.ts";
 import { deliverMessage } from "./context/waits.ts";
 import { sourcesOf } from "./error-sources.ts";
 import type { RunExecutor } from "./executor.ts";
+import { payloadLimit } from "./executor-owner.ts";
 import type { Operation } from "./operation.ts";
 import type { SizeRefusal } from "./patches.ts";
 import { hasListener, suppressUnhandled } from "./promise-listeners.ts";
@@ -313,7 +314,7 @@ export class Continuation {
     const { run, settings, call, signals } = this.#executor;
     if (this.#next === null) {
       // The input is encoded after the last handler, which may add to it. Check it here, where an error still reaches the caller.
-      const limitBytes = settings.payloadBytesMax - call.storedBytes;
+      const limitBytes = payloadLimit(run, settings.payloadBytesMax) - call.storedBytes;
       const field = call.storedBytes > 0 ? `${INPUT}, beside attributes and memo` : INPUT;
       if (typeof next.input !== "function") this.#checkInput(next.input, { field, limitBytes });
       this.#next = next;

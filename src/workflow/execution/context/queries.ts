@@ -14,6 +14,7 @@ import {
 import { decodePayload, encodeChecked } from "../../../model/values/payload-codec.ts";
 import { SmallMap } from "../../../util/small-map.ts";
 import type { RunExecutor } from "../executor.ts";
+import { payloadLimit } from "../executor-owner.ts";
 import type { Scope } from "../scope.ts";
 import type { ContextHost } from "./context-host.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
@@ -115,7 +116,7 @@ export function answerQuery(
     throw new HandlerNotFoundError({ workflowId, call, known, hasBegun: executor.call.isCalled });
   }
   const field = `answer of query ${JSON.stringify(name)}`;
-  const limitBytes = executor.settings.payloadBytesMax;
+  const limitBytes = payloadLimit(executor.run, executor.settings.payloadBytesMax);
   try {
     const decodedInput = decodePayload(input, `input of query ${JSON.stringify(name)}`);
     const answer = executor.callBetweenTurns(() => handler.answer(decodedInput));
