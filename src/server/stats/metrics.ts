@@ -7,6 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { InboxCount } from "../../api/inbox.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
+import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { HostFigures } from "../../replica/host-figures.ts";
 import type { NodeCore } from "../../runtime/node-core.ts";
@@ -554,8 +555,13 @@ export class RunCounts implements RunWatcher {
     const { run, status, event } = effect;
     const { ended, took, waited, executed } = this.#of(run.workflowName);
     ended.set(status, (ended.get(status) ?? 0) + 1);
-    const durationMs = Math.max(0, event.machineTime - run.startedAt);
-    const waitMs = this.#group.reader.waitMsAtEnd(effect);
+    const { reader } = this.#group;
+    // A schedule's run inherits `startedAt`, so only its first event has its own start.
+    const stored =
+      run.workflowName === SCHEDULE_WORKFLOW && reader.findRun(run.workflowId, run.runNumber);
+    const first = stored ? reader.eventAt(stored, 0) : undefined;
+    const durationMs = Math.max(0, event.machineTime - (first?.machineTime ?? run.startedAt));
+    const waitMs = reader.waitMsAtEnd(effect);
     took.add(durationMs);
     waited.add(waitMs);
     executed.add(durationMs - waitMs);
