@@ -89,3 +89,69 @@ test.each([
   await expectRenewed(runtime);
   expect(lines.filter((line) => JSON.stringify(line).includes(warning))).toHaveLength(1);
 });
+
+test("a delete with children erases what expired runs of the schedule started, and nothing else", async () => {
+  const alarm = defineWorkflow({ name: "alarm", version: 1 }, async () => {});
+  const boss = defineWorkflow({ name: "boss", version: 1, onFailure: alarm }, async (ctx) => {
+    await (await ctx.startChild(job, 0)).waitForCompletion();
+    if (ctx.workflowId.includes("T02")) throw new Error("broken");
+  });
+  await using runtime = await TestRuntime.open({ workflows: [job, boss, alarm] });
+  const schedule = await runtime.schedule(boss, { scheduleId: "s", every: "1h" });
+  const triggered = await schedule.trigger();
+  await schedule.backfill({ from: Date.UTC(2025, 11, 31, 1), to: Date.UTC(2025, 11, 31, 3) });
+  await runtime.schedule(boss, { scheduleId: "s/triggered", every: "1d" });
+  await runtime.runWorkflow(boss, undefined, { workflowId: "s/2020-01-01T00:00:00Z" });
+  await runtime.sleep("25.5h");
+  await runtime.getRun("s/2026-01-01T02:00:00Z").fork();
+  // Their children stay.
+  await triggered.delete();
+  await runtime.getRun("s/2026-01-01T03:00:00Z").delete();
+  await schedule.delete();
+  await runtime.sleep("1m");
+  await runtime.getRun("schedule:s").delete({ children: true });
+  expect(await runtime.countRuns({})).toBe(4);
+  expect((await runtime.listRuns({ workflowName: "boss" })).runs).toMatchObject([
+    { workflowId: "s/triggered/2026-01-02T00:00:00Z" },
+    { workflowId: "s/2020-01-01T00:00:00Z" },
+  ]);
+});
+
+test("a run whose parent has expired still leads to its schedule, and its fork blocks it", async () => {
+  let isMended = false;
+  const flaky = defineWorkflow({ name: "flaky", version: 1 }, async (ctx) => {
+    const work = () => (isMended ? null : Promise.reject(new Error("broken")));
+    await ctx.step("work", work, { retry: { maximumAttempts: 1 } });
+    await ctx.sleep("2h");
+    return ctx.parent;
+  });
+  await using runtime = await TestRuntime.open({ workflows: [flaky] });
+  const schedule = await runtime.schedule(flaky, { scheduleId: "s", every: "1h" });
+  await runtime.sleep("15.5h");
+  isMended = true;
+  const fork = await runtime.getRun("s/2026-01-01T01:00:00Z").fork();
+  await runtime.sleep("1h");
+  expect((await schedule.describe()).skipped?.workflowId).toBe(fork.workflowId);
+  expect(await fork.waitForCompletion()).toEqual({ workflowId: "schedule:s", runNumber: 1 });
+  const parent = runtime.getRun("schedule:s", { runNumber: 1 });
+  expect((await parent.describe()).status).toBe("running");
+  const notFound = { code: "ERR_WORKFLOW_NOT_FOUND" };
+  await expect(parent.delete()).rejects.toMatchObject(notFound);
+  const future = runtime.getRun("schedule:s", { runNumber: 99 });
+  await expect(future.describe()).rejects.toMatchObject(notFound);
+});
+
+test("the lowest payloadBytesMax does not limit a schedule's state or plans", async () => {
+  await using runtime = await TestRuntime.open({ workflows, payloadBytesMax: 1024 });
+  const options = { ...HOURLY, input: 12 * 60, overlap: "bufferAll", catchUp: "7d" } as const;
+  const schedule = await runtime.schedule(job, options);
+  await runtime.sleep("1.5h");
+  // Each change adds a timing with waiting times to the plan.
+  for (let jitter = 1; jitter <= 24; jitter += 1) {
+    await schedule.update({ jitter, input: 1 });
+    await runtime.sleep("1h");
+  }
+  expect(await runtime.countRuns({})).toBe(25);
+  expect((await schedule.describe()).recentRuns).toHaveLength(10);
+  await expectRenewed(runtime);
+});

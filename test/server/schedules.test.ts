@@ -1,6 +1,6 @@
 /** Goal: the HTTP API shows and changes schedules. Method: a real node and JSON. */
 import { defineWorkflow } from "raftwork";
-import type { ScheduleAnswer, SchedulesAnswer, TriggeredAnswer } from "raftwork/server";
+import type { RunAnswer, ScheduleAnswer, SchedulesAnswer, TriggeredAnswer } from "raftwork/server";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openServed, type Served } from "./support/served.ts";
 
@@ -71,4 +71,32 @@ test.each([
 ])("POST %s with %j is refused", async (path, body, status, code) => {
   const answer = await served.post(path, body);
   expect([answer.status, answer.body["code"]]).toEqual([status, code]);
+});
+
+async function renewTwice({ runtime }: Served): Promise<string> {
+  const schedule = await runtime.schedule(report, { scheduleId: "s", every: "999d", input: "" });
+  const first = await schedule.trigger();
+  while ((await runtime.getRun("schedule:s").describe()).runNumber < 3) await schedule.pause();
+  return first.workflowId;
+}
+
+test("a scheduled run links to its schedule when the run that started it is gone", async () => {
+  await using own = await openServed([report]);
+  const workflowId = await renewTwice(own);
+  await own.runtime.getRun("schedule:s", { runNumber: 1 }).delete();
+  const { body } = await own.get<RunAnswer>(`/runs/${encodeURIComponent(workflowId)}`);
+  expect(body.parent).toEqual({ workflowId: "schedule:s", runNumber: 3 });
+  expect((await own.get<RunAnswer>("/runs/schedule:s?run=1")).body.runNumber).toBe(3);
+});
+
+test("a schedule's age is no wait, and counts once as duration", async () => {
+  await using own = await openServed([report]);
+  await renewTwice(own);
+  const { startedAt, closedAt } = (await own.get<RunAnswer>("/runs/schedule:s?run=2")).body;
+  const metrics = await (await fetch(`${own.server.url}metrics`)).text();
+  const sumMs = (name: string): number =>
+    1000 * Number(new RegExp(`${name}_seconds_sum.*raftwork:schedule.* (.*)`).exec(metrics)?.[1]);
+  expect(sumMs("run_duration")).toBeCloseTo((closedAt ?? 0) - startedAt);
+  expect(sumMs("run_wait")).toBe(0);
+  expect((await own.get<RunAnswer>("/runs/schedule:s")).body.waitMs).toBe(0);
 });

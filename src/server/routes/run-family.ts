@@ -12,6 +12,7 @@ import { type ChildEnded, decodeCommand, type Failure } from "../../model/comman
 import { errorOf } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
+import { liveLink } from "../../workflow/calls/call-answers.ts";
 import { parentOf } from "../../workflow/calls/fork-relatives.ts";
 import type { ServedNode } from "../base/served-node.ts";
 import { runRow } from "./run-lists.ts";
@@ -163,7 +164,7 @@ export function ancestorsOf(
     parent !== undefined;
     parent = parentOf(node.core.group.reader, parent)
   ) {
-    const { workflowId, runNumber, runId } = parent;
+    const { workflowId, runNumber, runId } = liveLink(machine, parent);
     const stored = machine.findRun(workflowId, runNumber);
     if (stored === undefined || Buffer.compare(stored.runId, runId) !== 0) break;
     if (ancestors.unshift({ workflowId, runNumber }) === ANCESTORS_MAX) break;

@@ -1,4 +1,5 @@
 /** Translates the state machine's results into answers and errors for callers. */
+
 import type { RunTarget, StartAnswer, StartRequest } from "../../api/service.ts";
 import {
   HistoryLimitError,
@@ -14,6 +15,7 @@ import {
 import type { CommandResult } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
 import type { HistoryLimits } from "../../model/base/limits.ts";
+import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import type { Failure } from "../../model/commands/command.ts";
 import { errorOf } from "../../model/failure.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
@@ -93,6 +95,15 @@ export function foundRun(machine: Machine, target: RunTarget): RunView {
   if (run === undefined) throw new WorkflowNotFoundError(target);
   if (isTargetWorkflow(run, target)) return run;
   throw notTarget(target, run);
+}
+
+/** Redirects a link to an expired run of a schedule to its newest run, because scheduled runs outlive the parent that they name. */
+export function liveLink<T extends RunTarget>(machine: Machine, link: T): T {
+  const { workflowId, runNumber } = link;
+  if (runNumber === null || machine.findRun(workflowId, runNumber) !== undefined) return link;
+  const newest = machine.findRun(workflowId);
+  if (newest?.workflowName !== SCHEDULE_WORKFLOW || newest.runNumber < runNumber) return link;
+  return { ...link, runNumber: newest.runNumber, runId: newest.runId };
 }
 
 /** Whether a run belongs to the workflow that the caller named, if it named one. */

@@ -22,6 +22,7 @@ import { debtOf } from "../../machine/owed.ts";
 import { DELETED_RETENTION_MS } from "../../machine/retention.ts";
 import { LEVELS } from "../../model/base/levels.ts";
 import { RETIRE_REQUESTS_MAX } from "../../model/base/limits.ts";
+import { SCHEDULE_RUN_PREFIX, SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import { isChildKey } from "../../model/base/operation-key.ts";
 import {
   decodeCommand,
@@ -31,8 +32,9 @@ import {
 } from "../../model/commands/command.ts";
 import { RUN_STATUSES } from "../../model/commands/command-choices.ts";
 import { allOutbox, decodeOutbox, parseOutboxKey } from "../../model/commands/run-links.ts";
-import { isOpenFailure, RUN_FLAGS } from "../../model/run-record.ts";
+import { decodeHead, isOpenFailure, RUN_FLAGS } from "../../model/run-record.ts";
 import {
+  headKey,
   heldOf,
   parseHeldKey,
   parseRunKey,
@@ -41,7 +43,7 @@ import {
   statusRange,
 } from "../../model/state/state-keys.ts";
 import type { KeyRange } from "../../model/state/state-reader.ts";
-import { readRow } from "../../model/state/state-rows.ts";
+import { readRow, readValue } from "../../model/state/state-rows.ts";
 import { foundRun, isTargetWorkflow, notTarget } from "./call-answers.ts";
 import type { CallContext, GroupParts } from "./call-context.ts";
 
@@ -173,6 +175,7 @@ async function findGenerations(
     const below = [
       ...(await childrenOf(runs, parts)),
       ...(await handlerRuns(runs, parts)),
+      ...(target.runNumber === null ? await scheduledRuns(runs, parts) : []),
       ...forks,
     ];
     runs = below.filter(({ runId }) => !seen.has(runId.join()) && seen.add(runId.join()));
@@ -248,6 +251,34 @@ async function childrenOf(parents: readonly RunView[], parts: GroupParts): Promi
     }
   }
   return children;
+}
+
+/** Matches the workflow id of a scheduled run, after the schedule's id. */
+const SCHEDULED_SUFFIX = /^\/(triggered\/)?[\d-]+T[\d:.]+Z$/;
+
+/**
+ * Returns the runs that a schedule has started, and the children of those that are gone. Once one of the schedule's `own` runs has expired,
+ * no history lists them all, so this reads every run since the schedule's start.
+ */
+async function scheduledRuns(own: readonly RunView[], parts: GroupParts): Promise<RunView[]> {
+  const [oldest] = own;
+  if (oldest?.workflowName !== SCHEDULE_WORKFLOW || own.length === own.at(-1)?.runNumber) return [];
+  const scheduleId = oldest.workflowId.slice(SCHEDULE_RUN_PREFIX.length);
+  const isGone = ({ workflowId, runNumber, runId }: ParentRef): boolean =>
+    workflowId.startsWith(scheduleId) &&
+    SCHEDULED_SUFFIX.test(workflowId.slice(scheduleId.length)) &&
+    parts.reader.findRun(workflowId, runNumber)?.runId.join() !== runId.join();
+  const head = readValue(parts.applyLoop.overlay, headKey(oldest.workflowId), decodeHead);
+  const from = Math.min(oldest.startedAt, head?.chainStartedAt ?? Infinity);
+  const runs: RunView[] = [];
+  await forEachChild(
+    { from, through: parts.applyLoop.machine.machineTime },
+    parts,
+    (_id, parent, run) => {
+      if (parent.workflowId === oldest.workflowId || isGone(parent)) runs.push(run);
+    },
+  );
+  return runs;
 }
 
 /** Returns the runs of the `onFailure` workflows that `runs` have started. @throws {RunNotEndedError} */
@@ -383,7 +414,7 @@ async function addCandidates(run: RunView, search: Search, parts: GroupParts): P
 async function forEachChild(
   { from, through }: { readonly from: number; readonly through: number },
   parts: GroupParts,
-  visit: (workflowId: string, parent: ParentRef) => void,
+  visit: (workflowId: string, parent: ParentRef, run: RunView) => void,
 ): Promise<void> {
   const span = { startedFrom: from, startedBefore: through + 1, below: null };
   for (const status of RUN_STATUSES) {
@@ -391,7 +422,7 @@ async function forEachChild(
       const { workflowId, runNumber } = parseStatusKey(key);
       const run = parts.applyLoop.machine.findRun(workflowId, runNumber);
       const parent = run && firstParent(run, parts);
-      if (parent !== undefined) visit(workflowId, parent);
+      if (run && parent) visit(workflowId, parent, run);
     });
   }
 }

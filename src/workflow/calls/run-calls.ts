@@ -9,7 +9,7 @@ import type {
 } from "../../api/service.ts";
 import type { CallCommand } from "../../model/commands/command.ts";
 import { signalRequestId } from "../execution/context/send-ids.ts";
-import { foundRun, isTargetWorkflow } from "./call-answers.ts";
+import { foundRun, isTargetWorkflow, liveLink } from "./call-answers.ts";
 import type { CallContext } from "./call-context.ts";
 import type { EventVisitor } from "./run-reader.ts";
 
@@ -62,8 +62,9 @@ export async function describeRun(
   bounds: ReadBounds,
   visit?: EventVisitor,
 ): Promise<DescribedRun> {
+  const { applyLoop } = context.parts;
   const run = await context.read(bounds, (reader) =>
-    reader.describe(foundRun(context.parts.applyLoop.machine, target), visit),
+    reader.describe(foundRun(applyLoop.machine, liveLink(applyLoop.machine, target)), visit),
   );
   return { ...run, pendingOperations: await context.queries.withWaits(run, bounds) };
 }
