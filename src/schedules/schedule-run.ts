@@ -87,7 +87,7 @@ interface Trigger {
 /** Times that rules 1 compute at once. */
 const TIMES_AT_ONCE = 50;
 /** Events after which the schedule continues as new, if that loses nothing. An evicted schedule replays them for each start. */
-const EVENTS_MAX = 48;
+const EVENTS_MAX = 16;
 /** Starts after which it does so even if it loses track of runs in progress. Also the most runs that are inherited. */
 const STARTS_MAX = 500;
 const RECENT_MAX = 10;

@@ -178,7 +178,7 @@ function nameOf({ workflowId, runNumber }: RunSummary): string {
   return `${workflowId} run ${runNumber}`;
 }
 
-/** A schedule continues as new after about ten starts, so its history does not follow the week. */
+/** A schedule continues as new after a few starts, so its history does not follow the week. */
 function kindOf(key: string): string {
   return /^history\/[^/]*reports\0/.test(key) ? "schedule" : key.split("/")[0];
 }
