@@ -2,11 +2,11 @@
  * A lazy copy of a large array or object is a proxy that copies each part when it is first read. It behaves like a copy made at once,
  * provided that the source does not change, except by growing at its end.
  *
- * V8's serializer refuses every proxy. So the first lazy copy in a process wraps the functions that use it; see `retryingClone`.
+ * V8's serializer refuses every proxy. So the first lazy copy in a process wraps the functions that use it; see `wrapClones`.
  */
-import { syncBuiltinESMExports } from "node:module";
 import { inspect, types } from "node:util";
 import v8 from "node:v8";
+import { MessagePort } from "node:worker_threads";
 
 /** An array or a plain object. */
 export type Container = Record<string | symbol, unknown>;
@@ -39,14 +39,10 @@ export function lazyCopy(
 ): object {
   if (!areClonesWrapped) wrapClones();
   const target = (Array.isArray(source) ? [] : {}) as Container;
-  // `console.log` bypasses the traps of all proxies in Node 26, and of the outermost one up to Node 24. `console.dir` ignores the hook.
-  target[inspect.custom] = inspected;
   const handler = new Handler(source as Container, target, copy, isFrozen);
+  // `console.log` bypasses the traps of all proxies in Node 26, and of the outermost one up to Node 24. `console.dir` ignores the hook.
+  target[inspect.custom] = () => handler.filled();
   return new Proxy(new Proxy(target, handler), NO_TRAPS);
-}
-
-function inspected(this: object): object {
-  return shallowCopy(this);
 }
 
 /** Copies one level. */
@@ -107,47 +103,45 @@ class Handler implements ProxyHandler<Container> {
     return this.#isPart(key) || key in target;
   }
 
-  set(target: Container, key: string | symbol, value: unknown): boolean {
-    if (this.#isFrozen || !this.#isPart(key)) return Reflect.set(this.#filled(target), key, value);
+  set(_target: Container, key: string | symbol, value: unknown): boolean {
+    if (this.#isFrozen || !this.#isPart(key)) return Reflect.set(this.filled(), key, value);
     this.parts?.set(key, value);
     return true;
   }
 
-  ownKeys(target: Container): (string | symbol)[] {
-    return Reflect.ownKeys(this.#filled(target));
+  ownKeys(): (string | symbol)[] {
+    return Reflect.ownKeys(this.filled());
   }
 
   getOwnPropertyDescriptor(
     target: Container,
     key: string | symbol,
   ): PropertyDescriptor | undefined {
-    if (key === "length") this.#filled(target);
+    if (key === "length") this.filled();
     if (!this.#isPart(key)) return Reflect.getOwnPropertyDescriptor(target, key);
     const value = this.get(target, key, null);
     return { value, writable: !this.#isFrozen, enumerable: true, configurable: true };
   }
 
-  defineProperty(target: Container, key: string | symbol, field: PropertyDescriptor): boolean {
-    return Reflect.defineProperty(this.#filled(target), key, field);
+  defineProperty(_target: Container, key: string | symbol, field: PropertyDescriptor): boolean {
+    return Reflect.defineProperty(this.filled(), key, field);
   }
 
-  deleteProperty(target: Container, key: string | symbol): boolean {
-    return Reflect.deleteProperty(this.#filled(target), key);
+  deleteProperty(_target: Container, key: string | symbol): boolean {
+    return Reflect.deleteProperty(this.filled(), key);
   }
 
-  isExtensible(target: Container): boolean {
-    return Reflect.isExtensible(this.#filled(target));
+  isExtensible(): boolean {
+    return Reflect.isExtensible(this.filled());
   }
 
-  preventExtensions(target: Container): boolean {
-    return Reflect.preventExtensions(this.#filled(target));
+  preventExtensions(): boolean {
+    return Reflect.preventExtensions(this.filled());
   }
 
   /** Returns the filled target, unless the reads so far have cost less than filling it. */
   scanned(): Container | null {
-    return this.parts === null || this.#reads >= (this.#length ?? Infinity)
-      ? this.#filled(this.#target)
-      : null;
+    return this.parts === null || this.#reads >= (this.#length ?? Infinity) ? this.filled() : null;
   }
 
   #isPart(key: string | symbol): key is string {
@@ -159,7 +153,9 @@ class Handler implements ProxyHandler<Container> {
     return this.parts?.has(key) ? this.parts.get(key) : this.#copy(this.source[key]);
   }
 
-  #filled(target: Container): Container {
+  /** Returns the target, with copies of all parts. */
+  filled(): Container {
+    const target = this.#target;
     if (this.parts === null) return target;
     delete target[inspect.custom];
     if (this.#length === null)
@@ -179,17 +175,16 @@ function define(object: object, key: string, value: unknown): void {
   });
 }
 
+type Apply = (clone: () => unknown, self: unknown, args: unknown[]) => unknown;
+
+/** Makes the functions that clone their first argument accept lazy copies in it. */
 function wrapClones(): void {
   areClonesWrapped = true;
-  retryingClone(globalThis, "structuredClone");
-  retryingClone(MessagePort.prototype, "postMessage");
-  retryingClone(v8, "serialize");
-  syncBuiltinESMExports();
-}
-
-/** Wraps a function that clones its first argument. If it throws, and the argument contains lazy copies, it is called again without them. */
-function retryingClone(owner: object, name: string): void {
-  const apply = (clone: () => unknown, self: unknown, args: unknown[]): unknown => {
+  const wrap = (owner: object, name: string, apply: Apply): void => {
+    const original: unknown = Reflect.get(owner, name);
+    if (typeof original === "function") Reflect.set(owner, name, new Proxy(original, { apply }));
+  };
+  const retry: Apply = (clone, self, args) => {
     try {
       return Reflect.apply(clone, self, args);
     } catch (error) {
@@ -198,8 +193,12 @@ function retryingClone(owner: object, name: string): void {
       return Reflect.apply(clone, self, args.with(0, ordinary));
     }
   };
-  const original: unknown = Reflect.get(owner, name);
-  if (typeof original === "function") Reflect.set(owner, name, new Proxy(original, { apply }));
+  wrap(globalThis, "structuredClone", retry);
+  wrap(MessagePort.prototype, "postMessage", retry);
+  // Serves `v8.serialize` and messages to child processes. It cannot be retried, because a failed call has written some bytes.
+  wrap(v8.DefaultSerializer.prototype, "writeValue", (write, self, [value]) =>
+    Reflect.apply(write, self, [withoutProxies(value, new Map())]),
+  );
 }
 
 /** Replaces the lazy copies in a value with ordinary objects, and copies the objects on the way to them. */

@@ -1,5 +1,5 @@
 /** Goal: no ordinary code can tell a lazy copy from one made at once. Method: the same random operations on both. */
-import { inspect, isDeepStrictEqual } from "node:util";
+import { format, inspect, isDeepStrictEqual } from "node:util";
 import v8 from "node:v8";
 import { MessageChannel, receiveMessageOnPort } from "node:worker_threads";
 import * as fc from "fast-check";
@@ -84,6 +84,10 @@ test.each([
   expect(clone(around(lazy([{ a: 1 }])))).toEqual(around([{ a: 1 }]));
   expect(() => clone([lazy([]), () => {}])).toThrow("could not be cloned");
   expect(() => clone(new Proxy({}, {}))).toThrow("could not be cloned");
+});
+
+test("the format %o, which shows the insides of proxies, shows the data too", () => {
+  expect(format("%o", lazy({ text: "hello" }))).toContain("hello");
 });
 
 test("a buffer is transferred beside a lazy copy", () => {
