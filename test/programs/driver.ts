@@ -304,9 +304,10 @@ class Driver {
     if (nodeId === undefined) return;
     await this.#restarted;
     await this.#letStepsFinish();
+    const isLeader = runtime instanceof TestCluster && (await runtime.leader()) === nodeId;
     const options = { workflows: this.#newCode, downtime };
     this.#world.isDeploying = true;
-    this.#world.crashed(nodeId === "" ? undefined : nodeId);
+    this.#world.crashed(nodeId === "" ? undefined : nodeId, isLeader);
     this.#old.delete(nodeId);
     await (runtime instanceof TestCluster
       ? runtime.restart(nodeId, options)
