@@ -42,7 +42,7 @@ export function lazyCopy(
   const handler = new Handler(source as Container, target, copy, isFrozen);
   // `console.log` bypasses the traps of all proxies in Node 26, and of the outermost one up to Node 24. `console.dir` ignores the hook.
   target[inspect.custom] = () => handler.filled();
-  return new Proxy(new Proxy(target, handler), NO_TRAPS);
+  return (handler.proxy = new Proxy(new Proxy(target, handler), NO_TRAPS));
 }
 
 /** Copies one level. */
@@ -58,12 +58,14 @@ export function usedParts(value: unknown, source: unknown): ReadonlyMap<string, 
 
 function handlerOf(value: unknown): Handler | undefined {
   const handler = types.isProxy(value) && (value as Container)[HANDLER];
-  return handler instanceof Handler ? handler : undefined;
+  // A library's proxy around a lazy copy passes the key on.
+  return handler instanceof Handler && handler.proxy === value ? handler : undefined;
 }
 
 /** Reads and replaces single parts. Anything else first fills the empty target, which is the copy from then on. */
 class Handler implements ProxyHandler<Container> {
   readonly source: Container;
+  proxy: object | null = null;
   /** The parts that were read or replaced. Null once the target is filled. */
   parts: Map<string, unknown> | null = new Map();
   readonly #target: Container;

@@ -90,6 +90,13 @@ test("the format %o, which shows the insides of proxies, shows the data too", ()
   expect(format("%o", lazy({ text: "hello" }))).toContain("hello");
 });
 
+test("a scan does not bypass a library's proxy around a lazy copy", () => {
+  const masked = new Proxy(lazy(["secret"]), {
+    get: (rows, key) => (key === "0" ? "*" : rows[key]),
+  });
+  expect([Object.keys(masked), masked.map(String)]).toEqual([["0"], ["*"]]);
+});
+
 test("a buffer is transferred beside a lazy copy", () => {
   const { buffer } = new Uint8Array([7]);
   const [rows, moved] = posted([lazy([1]), buffer], [buffer]);
