@@ -124,6 +124,8 @@ describe("a learner", () => {
     expect(cluster.voters(learner).toSorted()).toEqual(before);
     await expect(spreadFrom(learner)).rejects.toThrow(NoQuorumError);
     await cluster.wait(cluster.start(dead[0] ?? ""));
+    // The new leader places the first steps before every worker has reported to it.
+    await spreadFrom(learner);
     expect(await spreadFrom(learner)).toContain(learner);
   });
 
