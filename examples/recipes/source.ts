@@ -92,9 +92,6 @@ const runtime = await WorkflowRuntime.open({
   workflows: [source, handle],
   closeOn: ["SIGINT", "SIGTERM"],
 });
+const first = { url: process.argv[2] ?? "", after: 0 };
 // Every node makes this call, and the id makes it one run.
-await runtime.startWorkflow(
-  source,
-  { url: process.argv[2] ?? "", after: 0 },
-  { workflowId: "feed" },
-);
+await runtime.startWorkflow(source, first, { workflowId: "feed" });
