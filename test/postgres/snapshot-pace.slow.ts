@@ -53,12 +53,12 @@ test("an hour makes a snapshot due only when the log has grown in proportion to 
   const { url, index } = await withSnapshot();
   for (let hour = 0; hour < 4; hour += 1) {
     await using runtime = await anHourLater(url);
-    await addRuns(runtime, 5);
+    await addRuns(runtime, 3);
     expect(await snapshotIndex(url)).toBe(index);
   }
   {
     await using runtime = await open(url);
-    await addRuns(runtime, 15);
+    await addRuns(runtime, 23);
   }
   await using _last = await anHourLater(url);
   await expect.poll(() => snapshotIndex(url)).toBeGreaterThan(index);
