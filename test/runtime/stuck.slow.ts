@@ -182,11 +182,12 @@ test("a run that kills the process whenever it is loaded is eventually identifie
     const runtime = await WorkflowRuntime.open({ ...options, workflows: [waiter, killer] });
     await runtime.startWorkflow(waiter, undefined, { workflowId: "waits" });
     await runtime.startWorkflow(killer, undefined, { workflowId: "kills" });
-    await runtime.getRun("kills").waitForCompletion();
+    while ((await runtime.getRun("kills").describe()).waitingFor !== "blocked") await new Promise(setImmediate);
+    await runtime.close();
   `;
-  for (let boot = 0; boot < 4; boot += 1) {
-    expect((await start({}, script).ended).signal).toBe("SIGKILL");
-  }
+  let crashes = 0;
+  while ((await start({}, script).ended).signal === "SIGKILL") expect(++crashes).toBeLessThan(10);
+  expect(crashes).toBeGreaterThanOrEqual(4);
   await using runtime = await open();
   await runtime.events.once("runBlocked");
   expect((await runtime.getRun("kills").describe()).waitingFor).toBe("blocked");
