@@ -653,14 +653,21 @@ export function addPostgresCommands(raftwork: Command): void {
       const { checkSchema, quoted } = await import("../postgres/schema.ts");
       const { stepsSql } = await import("../postgres/transactions.ts");
       const { LOG_TABLES } = await import("../postgres/tables.ts");
+      const { ARCHIVE_TABLES } = await import("../postgres/archive-table.ts");
       const { inboxSql } = await import("../postgres/inbox-table.ts");
       const schema = quoted(checkSchema("--schema", flags.schema));
-      const log = LOG_TABLES.replaceAll("table raftwork.", "table if not exists raftwork.");
+      const log = (LOG_TABLES + ARCHIVE_TABLES)
+        .replaceAll(/^create (unlogged table|table|index) /gm, "$&if not exists ")
+        .replace("create view", "create or replace view");
       const tables = `${stepsSql(flags.schema)}\n${log.replaceAll("raftwork.", `${schema}.`)}${inboxSql(schema)}`;
       process.stdout.write(`create schema if not exists ${schema};\n${tables}`);
       if (flags.grant === undefined) return;
       const names = tables.match(/(?<=table if not exists )\S+/g)?.join(", ");
-      const grants = [`usage on schema ${schema}`, `select, insert, update, delete on ${names}`];
+      const grants = [
+        `usage on schema ${schema}`,
+        `select, insert, update, delete on ${names}`,
+        `select on ${schema}.ended_runs`,
+      ];
       for (const one of grants) process.stdout.write(`grant ${one} to ${quoted(flags.grant)};\n`);
     });
 }

@@ -29,6 +29,7 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
   ["log.schema", "text"],
   ["log.environment", "text"],
   ["log.lease", "duration"],
+  ["log.archive", "switch"],
   ["log.snapshotAfterBytes", "bytes"],
   ["encryption.keyFile", "path"],
   ["encryption.refreshInterval", "duration"],

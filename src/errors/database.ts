@@ -43,3 +43,20 @@ export class DatabaseLostCommitsError extends RaftworkError {
     );
   }
 }
+
+/** The history of an ended run was moved to the archive, and its row has since been removed or changed. */
+export class HistoryMissingError extends RaftworkError {
+  readonly code = "ERR_HISTORY_MISSING";
+  readonly retryable = false;
+
+  constructor({
+    workflowId,
+    runNumber,
+    isChanged,
+  }: { workflowId: string; runNumber: number; isChanged: boolean }) {
+    super(
+      `The history of run ${runNumber} of ${JSON.stringify(workflowId)} ${isChanged ? "was changed in" : "is missing from"} the table ` +
+        "archived_history. Restore its rows from a backup of the database, or delete the run",
+    );
+  }
+}

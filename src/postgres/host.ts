@@ -4,6 +4,7 @@
  *
  * The table `node` says which processes run. The leader copies that into the members of the state, where the workflows look for workers.
  */
+
 import type { ClusterInfo, HostAdmin } from "../api/cluster.ts";
 import type { NewestWorkflows } from "../api/start-request.ts";
 import { DefinitionWatch } from "../cluster/definition-watch.ts";
@@ -36,6 +37,8 @@ import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import type { LeaderLink } from "../workflow/calls/leader-link.ts";
 import type { WorkflowGroup } from "../workflow/group.ts";
 import type { StepLink } from "../workflow/leader/step-link.ts";
+import { ArchiveTable } from "./archive-table.ts";
+import { Archiver } from "./archiver.ts";
 import type { Database } from "./database.ts";
 import { Environment } from "./environment.ts";
 import { Heartbeat, type HeartbeatParts, type LiveNode } from "./heartbeat.ts";
@@ -58,6 +61,7 @@ export interface PostgresHostOptions extends HostDependencies, Pick<HeartbeatPar
   readonly nodeId: string;
   readonly labels?: readonly string[] | undefined;
   readonly environment?: string | undefined;
+  readonly archive?: boolean | undefined;
   readonly leaseMs: number;
   readonly snapshotAfterBytes: number;
   readonly limits?: ReplicaLimits | undefined;
@@ -104,6 +108,7 @@ export class PostgresHost implements RaftHost {
   #publisher: Publisher | null = null;
   #watch: DefinitionWatch | null = null;
   #drain: InboxDrain | null = null;
+  #archiver: Archiver | null = null;
   #poll: TimerHandle | null = null;
   /** The leader that was last reported to the workflows. */
   #leader: LeaderNotice = { leaderReplicaId: 0, term: 0 };
@@ -209,6 +214,9 @@ export class PostgresHost implements RaftHost {
   async start(group: WorkflowGroup): Promise<void> {
     const { catalog, direct, clusterId, database } = this.#options;
     this.#group = group;
+    const onFatal = (error: unknown): void => this.fail(error);
+    const table = new ArchiveTable(database);
+    this.#archiver = new Archiver({ ...this.#options, group, table, onFatal });
     group.retention.standsAt = () => this.#drain?.takenAt ?? 0;
     group.timers.awaitsSignal = (run, deadline) =>
       this.#drain?.mayHaveSignal(run, deadline) ?? true;
@@ -229,6 +237,7 @@ export class PostgresHost implements RaftHost {
       : null;
     if (environment !== null) this.log.firstEntry = () => environment.firstEntry();
     await environment?.admit();
+    if (this.#failure === null) await table.open(this.#options.archive, this.#options.logger);
     await this.#listen();
     if (this.#failure === null) this.#heartbeat.start(environment?.tag);
     this.#machine.checks.start();
@@ -241,7 +250,6 @@ export class PostgresHost implements RaftHost {
     if (environment === null) return;
     await environment.check();
     this.#environment = environment;
-    const onFatal = (error: unknown): void => this.fail(error);
     this.#environmentCheck = new Job("environment", { ...this.#options, onFatal }, () =>
       environment.check(),
     );
@@ -473,6 +481,7 @@ export class PostgresHost implements RaftHost {
     this.#membership.wake();
     this.#environmentCheck?.wake();
     this.#drain?.wake();
+    this.#archiver?.wake();
   }
 
   /** On the leader, makes the members equal to the nodes, and gives up the steps of silent ones. */
@@ -503,6 +512,7 @@ export class PostgresHost implements RaftHost {
     void this.#membership.stop();
     void this.#environmentCheck?.stop();
     void this.#drain?.stop();
+    this.#archiver?.close();
     const jobs = [this.#heartbeat.stop(), this.#messages.close(), this.#trimming.stop()];
     await Promise.all([...jobs, this.log.close()]);
   }

@@ -26,6 +26,9 @@ export async function notify(
   await database.query("select pg_notify($1, $2)", [channel, payload]).catch(() => null);
 }
 
+/** The dependencies of a job. */
+export type JobDependencies = Pick<Dependencies, "scheduler" | "logger" | "onFatal">;
+
 /** Delay before a retry, in ms. It doubles from the minimum to the maximum. */
 const RETRY_MIN_MS = 25;
 const RETRY_MAX_MS = 400;
@@ -33,7 +36,7 @@ const RETRY_MAX_MS = 400;
 /** One kind of work. */
 export class Job {
   readonly #name: string;
-  readonly #dependencies: Dependencies;
+  readonly #dependencies: JobDependencies;
   readonly #work: () => Promise<void>;
   #pass: Promise<void> = Promise.resolve();
   #isBusy = false;
@@ -43,7 +46,7 @@ export class Job {
   /** 0 unless the last pass failed. */
   #retryMs = 0;
 
-  constructor(name: string, dependencies: Dependencies, work: () => Promise<void>) {
+  constructor(name: string, dependencies: JobDependencies, work: () => Promise<void>) {
     this.#name = name;
     this.#dependencies = dependencies;
     this.#work = work;

@@ -1,4 +1,5 @@
 /** Opens a node whose log is in PostgreSQL, reads that log for an offline backup, and restores a backup into a database. */
+
 import { lstat, mkdtemp, readdir } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -15,6 +16,7 @@ import { DataDir } from "../storage/base/data-dir.ts";
 import { LevelBackend } from "../storage/level-backend.ts";
 import { expectUnlocked } from "../storage/table/level-store.ts";
 import { rm } from "../util/files.ts";
+import { ArchiveTable } from "./archive-table.ts";
 import { openDatabase } from "./database.ts";
 import { HeartbeatThread } from "./heartbeat-thread.ts";
 import { PostgresHost, type PostgresHostOptions } from "./host.ts";
@@ -26,7 +28,7 @@ import { ORIGIN, openTables, readClusterId } from "./tables.ts";
 
 /** The validated options of `postgresLog`. */
 export interface PostgresSettings
-  extends Pick<PostgresHostOptions, "leaseMs" | "snapshotAfterBytes" | "environment"> {
+  extends Pick<PostgresHostOptions, "leaseMs" | "snapshotAfterBytes" | "environment" | "archive"> {
   readonly url: string;
   readonly password: (() => Promise<string>) | undefined;
   readonly schema: string;
@@ -72,11 +74,11 @@ export async function openNode(node: OwnParts, settings: PostgresSettings): Prom
     undo.push(() => transport?.close());
     const listening = await transport?.listen(options?.listen);
     const direct = transport && { transport, address: options?.advertise ?? listening ?? "" };
-    const { leaseMs, snapshotAfterBytes, environment } = settings;
+    const { leaseMs, snapshotAfterBytes, environment, archive } = settings;
     const { labels } = node.execution;
     const own = { database, clusterId, backend, direct, leaseMs, snapshotAfterBytes, onEnded };
     return await NodeCore.open({ ...node, dataDir, guard }, (dependencies) =>
-      PostgresHost.open({ ...node, ...dependencies, ...own, labels, environment, thread }),
+      PostgresHost.open({ ...node, ...dependencies, ...own, labels, environment, archive, thread }),
     );
   } catch (error) {
     for (const step of undo.toReversed()) await step();
@@ -124,6 +126,7 @@ export async function readLog<T>(
       ...position,
       clusterId,
       inbox,
+      archive: new ArchiveTable(database),
       state: local.reader,
       entries: readEntries(database, position.index),
       // No node opens the copy, so its position need not advance.

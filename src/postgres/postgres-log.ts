@@ -26,6 +26,12 @@ export interface PostgresLogOptions {
    */
   environment?: string | undefined;
   /**
+   * Moves the histories of ended runs into a table, so that a starting node does not download them, and lists those runs in the view
+   * `ended_runs`. Reading such a history needs the database. The cluster stores the value of the last node that has started with one.
+   * @defaultValue the stored value, at first false
+   */
+  archive?: boolean | undefined;
+  /**
    * Time after which a node without heartbeats loses leadership and its running steps, 200 ms to 5 min. Set the same value on all nodes.
    * If you set it, it is also the default of `watchdog`.
    * @defaultValue 2 s
@@ -47,6 +53,7 @@ const KNOWN = [
   "passwordFile",
   "schema",
   "environment",
+  "archive",
   "lease",
   "snapshotAfterBytes",
 ];
@@ -109,13 +116,25 @@ function checkSettings(options: PostgresLogOptions): PostgresSettings {
   }
   const schema = checkSchema("postgresLog.schema", options.schema);
   const isUrlSchemaIgnored = options.schema === undefined && URL_SCHEMA.test(url);
-  const { environment } = options;
+  const { environment, archive } = options;
+  if (archive !== undefined && typeof archive !== "boolean") {
+    refuse("postgresLog.archive", "true or false", describeValue(archive));
+  }
   if (environment !== undefined && (typeof environment !== "string" || nameProblem(environment))) {
     const expected = `a name of 1 to ${NAME_BYTES_MAX} bytes without control characters`;
     refuse("postgresLog.environment", expected, describeValue(environment));
   }
   const password = checkPassword(options);
-  return { url, password, schema, isUrlSchemaIgnored, environment, leaseMs, snapshotAfterBytes };
+  return {
+    url,
+    password,
+    schema,
+    isUrlSchemaIgnored,
+    environment,
+    archive,
+    leaseMs,
+    snapshotAfterBytes,
+  };
 }
 
 function checkPassword({

@@ -79,10 +79,11 @@ const MAY_CREATE_INBOX =
   "select where to_regclass('raftwork.inbox') is null and has_schema_privilege($1, 'create')";
 /** PostgreSQL has `gen_random_uuid` from version 13. */
 const NO_FUNCTION = "42883";
-const NO_TABLE = "42P01";
+/** The error for a table that does not exist. */
+export const NO_TABLE = "42P01";
 const NO_COLUMN = "42703";
 /** Errors of a node that loses the race to create the tables, or whose schema has a table of the same name. */
-const EXISTS = ["23505", "42P06", "42P07", "42710"];
+export const EXISTS: readonly string[] = ["23505", "42P06", "42P07", "42710"];
 
 /**
  * Creates the tables if they are missing, checks them, and returns the id of the cluster.

@@ -3,9 +3,11 @@
  *
  * Invariants: the result has whole entries only, without a gap. Every command that it omits is counted.
  */
+
 import type { InboxCounts } from "../api/inbox.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
 import { Machine } from "../machine/machine.ts";
+import type { PartSource } from "../model/archive.ts";
 import type { StateChanges, StateReader } from "../model/state/state-reader.ts";
 import { Overlay } from "../storage/group/overlay.ts";
 import { loadState } from "../workflow/apply/apply-loop.ts";
@@ -26,6 +28,8 @@ export interface OfflineLog extends Position {
   readonly entries: Iterable<OfflineEntry> | AsyncIterable<OfflineEntry>;
   /** Only for a database: the rows of its inbox before the log was read; null if they could not be counted. */
   readonly inbox?: InboxCounts | null;
+  /** Only for a database: the histories that have left the state. */
+  readonly archive?: PartSource;
   /** Writes changes into `state`, if that is a temporary copy. Otherwise they stay in memory. */
   readonly save?: (changes: StateChanges) => Promise<unknown>;
 }

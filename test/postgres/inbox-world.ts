@@ -234,7 +234,7 @@ export class InboxWorld {
     for (const { workflowId, runNumber } of runs.toSorted((a, b) => a.runNumber - b.runNumber)) {
       const run = applyLoop.machine.findRun(workflowId, runNumber);
       for (const seq of range(run.historyLength, 0)) {
-        const { type, input, payload } = reader.eventAt(run, seq).command;
+        const { type, input, payload } = reader.history.eventAt(run, seq).command;
         const bytes = { RunStart: input, Signal: payload }[type] ?? [];
         const [found] = /row-\d{4}/.exec(Buffer.from(bytes).toString()) ?? [];
         if (found) (received[workflowId in this.#expected ? workflowId : ""] ??= []).push(found);

@@ -6,6 +6,7 @@
  * hold                                                present while a restored or copied cluster is held
  * environment                                         the option `environment` of a log in PostgreSQL
  * retention                                           retention in force, once it has differed from the default
+ * archived                                            number of archived runs, in decimal, unless it is 0
  * members                                             nodes of the group
  * published/<node id>                                 definitions that a member can run
  * head/<workflow id>NUL                               newest run of a workflow id
@@ -68,6 +69,8 @@ export const HOLD_KEY = "hold";
 export const ENVIRONMENT_KEY = "environment";
 /** Key of the stored retention. */
 export const RETENTION_KEY = "retention";
+/** Key of the number of archived runs. */
+export const ARCHIVED_KEY = "archived";
 /** Key of the MembersRecord. */
 export const MEMBERS_KEY = "members";
 

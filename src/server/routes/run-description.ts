@@ -195,7 +195,7 @@ export function streamsOfRun(
 /** Returns the failure that ended or blocks a run, or the last one of its most often failed step. */
 function currentFailure(node: ServedNode, run: RunView, summary: RunStatusSummary): Failure | null {
   const { reader } = node.core.group;
-  if (summary.status === "failed") return failureInEvent(reader.lastCommand(run));
+  if (summary.status === "failed") return failureInEvent(reader.history.lastEvent(run).command);
   const blockedBy = summary.waitingFor === "blocked" ? reader.blockedBy(run) : null;
   if (blockedBy !== null) return failureOf(blockedBy);
   const [worst] = worstFirst(summary.pendingOperations);

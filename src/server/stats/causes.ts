@@ -230,7 +230,10 @@ export async function firstOf<T>(
 
 function failedMember({ core }: ServedNode, workflowId: string): Member | null {
   const run = core.group.reader.findRun(workflowId);
-  const end = run !== undefined && isOpenFailure(run) ? core.group.reader.lastCommand(run) : null;
+  const end =
+    run !== undefined && isOpenFailure(run)
+      ? core.group.reader.history.lastEvent(run).command
+      : null;
   if (run === undefined || end?.type !== "RunFail") return null;
   const chain: Failure[] = [];
   for (let one: Failure | null = end.failure; one !== null; one = one.cause) chain.push(one);

@@ -559,7 +559,7 @@ export class RunCounts implements RunWatcher {
     // A schedule's run inherits `startedAt`, so only its first event has its own start.
     const stored =
       run.workflowName === SCHEDULE_WORKFLOW && reader.findRun(run.workflowId, run.runNumber);
-    const first = stored ? reader.eventAt(stored, 0) : undefined;
+    const first = stored ? reader.history.eventAt(stored, 0) : undefined;
     const durationMs = Math.max(0, event.machineTime - (first?.machineTime ?? run.startedAt));
     const waitMs = reader.waitMsAtEnd(effect);
     took.add(durationMs);

@@ -7,6 +7,7 @@ import type { Failure, Outcome } from "../../model/commands/command.ts";
 import type { Members } from "../../model/commands/members.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { ReplicatedLog } from "../../model/state/replicated-log.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
 import type { StateReader } from "../../model/state/state-reader.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Random } from "../../util/random.ts";
@@ -50,7 +51,7 @@ export interface EngineListener {
   endedEarly?(run: ActiveRun, progress: RunProgress): void;
   runBlocked(run: ActiveRun, error: Error): void;
   /** An ended run was deleted or dismissed, or what it owes has changed. */
-  endedRunChanged?(run: { readonly workflowId: string }): void;
+  endedRunChanged?(run: RunName): void;
   /** Ended runs have added calls to the outbox, which the leader has to deliver. */
   outboxGrew(): void;
   /** A queue was paused or resumed, or its limits changed. */
@@ -100,7 +101,10 @@ export interface EngineSettings extends ExecutorSettings {
 
 export interface EngineOptions
   extends StepCalls,
-    Pick<DispatcherOptions, "childFork" | "checkSettlement" | "admit" | "storedTrace" | "queues"> {
+    Pick<
+      DispatcherOptions,
+      "childFork" | "recall" | "checkSettlement" | "admit" | "storedTrace" | "queues"
+    > {
   readonly nodeId: string;
   /** The connection and member list with which nodes assign steps to each other. @defaultValue there are no other nodes */
   readonly steps?: StepDependencies | undefined;

@@ -127,8 +127,8 @@ export class NeedsAttention {
       const active = this.#options.machine.activeRun(run.workflowId);
       return (active && this.#blocking.get(active)) ?? null;
     }
-    const last = this.#options.lastCommand(run);
-    return last.type === "RunFail" ? rootCauseText(last.failure) : null;
+    const last = run.status === "failed" ? this.#options.lastCommand(run) : null;
+    return last?.type === "RunFail" ? rootCauseText(last.failure) : null;
   }
 
   /** Counts the runs for each reason. */

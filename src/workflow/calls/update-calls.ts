@@ -175,7 +175,7 @@ export class UpdateCalls {
   async #read(run: RunName, seq: number): Promise<Outcome> {
     const { applyLoop, reader } = this.#context.parts;
     const view = applyLoop.machine.findRun(run.workflowId, run.runNumber);
-    const command = view && reader.eventAt(view, seq)?.command;
+    const command = view && (await reader.history.fetchEvent(view, seq))?.command;
     invariant(command?.type === "UpdateCompleted", () => `event ${seq} is not an update result`);
     return command.outcome;
   }

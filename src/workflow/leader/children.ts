@@ -16,6 +16,7 @@ import { LEVELS } from "../../model/base/levels.ts";
 import type { AfterFailure } from "../../model/commands/call-facts.ts";
 import type { ChildAdopt, Command, RunStart } from "../../model/commands/command.ts";
 import type { ChildRecord } from "../../model/commands/run-links.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { childCancelId } from "../execution/context/send-ids.ts";
 import type { RunExecutor } from "../execution/executor.ts";
@@ -44,7 +45,7 @@ export function needsAdoption(run: ActiveRun, { key, work }: Operation): boolean
 /** Proposes the commands that resolve the placeholders of forks, and repeats those that have to wait for a child's end. */
 export class ChildAdoptions {
   readonly #owner: AdoptionOwner;
-  readonly #options: Pick<DispatcherOptions, "runs" | "childFork">;
+  readonly #options: Pick<DispatcherOptions, "runs" | "childFork" | "recall">;
   readonly #resolved: (slot: RunSlot) => void;
   /** Operation keys of the adoptions started in this term. `maybeAdopt` is called repeatedly, and must start each only once. */
   #started = new WeakMap<RunSlot, Set<string>>();
@@ -56,7 +57,7 @@ export class ChildAdoptions {
   /** `resolved` is called when a placeholder of a fork is gone, so that the dispatcher can try the fork again. */
   constructor(
     owner: AdoptionOwner,
-    options: Pick<DispatcherOptions, "runs" | "childFork">,
+    options: Pick<DispatcherOptions, "runs" | "childFork" | "recall">,
     resolved: (slot: RunSlot) => void,
   ) {
     this.#owner = owner;
@@ -166,7 +167,9 @@ export class ChildAdoptions {
         if (outcome.type !== "committed") return;
         const { result } = outcome;
         const mustWait = result.type === "ignored" && result.reason === "notReached";
-        if (mustWait && command.type === "ChildAdopt") this.#proposeAfterEnd(slot, command);
+        if (mustWait && result.archived)
+          void this.#proposeAfterRecall(slot, command, result.archived);
+        else if (mustWait && command.type === "ChildAdopt") this.#proposeAfterEnd(slot, command);
         else this.#resolved(slot);
       },
     });
@@ -180,6 +183,12 @@ export class ChildAdoptions {
     for (let runNumber = first + 1; runNumber <= newest; runNumber += 1)
       if ((sends.targetRun({ workflowId, runNumber })?.firstSeq ?? 0) > 0) return true;
     return false;
+  }
+
+  async #proposeAfterRecall(slot: RunSlot, command: Command, child: RunName): Promise<void> {
+    const { term } = this.#owner;
+    await this.#options.recall(child);
+    if (this.#owner.term === term) this.#propose(slot, command);
   }
 
   #proposeAfterEnd(slot: RunSlot, command: ChildAdopt): void {
