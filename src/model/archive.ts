@@ -3,8 +3,9 @@
  *
  * Invariant: a missing or changed part is an error, never a shorter history.
  */
-import { createHash } from "node:crypto";
+
 import { HistoryMissingError } from "../errors/index.ts";
+import { sha256 } from "../util/sha256.ts";
 import { type HistoryPart, STUB_CODEC } from "./commands/archive-commands.ts";
 import { type RunRecord, unpackHistory } from "./run-record.ts";
 import { historyKey, type RunName } from "./state/state-keys.ts";
@@ -47,11 +48,7 @@ export function identityOf({ runId, closedAt }: RunRecord): string {
 
 /** Returns the hash of a part. It covers the run, because two forks of one source can have equal parts. */
 export function hashOfPart(run: RunRecord, events: Uint8Array): Buffer {
-  return createHash("sha256")
-    .update(identityOf(run))
-    .update(events)
-    .digest()
-    .subarray(0, HASH_BYTES);
+  return sha256(identityOf(run), events).subarray(0, HASH_BYTES);
 }
 
 /** Returns the parts of a run's history, in order; none unless it is archived. */

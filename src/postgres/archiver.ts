@@ -336,7 +336,8 @@ export class Archiver implements Archive {
   async #recall({ workflowId, runNumber }: RunName): Promise<void> {
     const { applyLoop, reader } = this.#parts;
     const { term } = applyLoop;
-    while (term !== null && applyLoop.term === term) {
+    if (term === null) return;
+    while (applyLoop.term === term) {
       const run = reader.findRun(workflowId, runNumber);
       const part = run && partsOf(run)[reader.history.stubOf(run)?.recalledParts ?? 0];
       if (part === undefined) return;

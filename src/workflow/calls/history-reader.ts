@@ -96,7 +96,10 @@ export class HistoryReader {
   /** Yields the events from a seq to where the history ended when the caller found the run. @throws {HistoryMissingError} */
   async *pages(run: RunView, from: number, limits?: PageLimits): AsyncGenerator<RunEvent[]> {
     const archived = this.#archived(run);
-    if (archived === undefined) return yield* this.#storedPages(run, from, limits);
+    if (archived === undefined) {
+      yield* this.#storedPages(run, from, limits);
+      return;
+    }
     invariant(this.archive !== null, "a history is archived, but this log has no archive");
     const end = Math.min(run.historyLength, from + (limits?.limit ?? Infinity));
     for (const part of partsOf(archived)) {

@@ -126,6 +126,9 @@ export class NaiveMachine {
     // So have deletes and dismissals.
     if (command.type === "RunDelete" || command.type === "RunDismiss") return "applied";
     if (command.type === "RunUnhandled") return "repeated";
+    // So has the archive.
+    if (command.type === "HistoryArchive") return "applied";
+    if (command.type === "HistoryRecall") return "repeated";
     // So have the hold and the environment.
     if (command.type === "ClusterRelease" || command.type === "EnvironmentSet") return "repeated";
     if (command.type === "Admit") return this.#admit(command);

@@ -126,6 +126,16 @@ const forkedFrom: fc.Arbitrary<ForkOrigin> = fc.record(
   },
   { requiredKeys: ["workflowId", "runId", "runNumber", "copiedThrough", "dice"] },
 );
+const stub = fc.record(
+  {
+    parts: fc.array(fc.record({ throughSeq: anyNumber, hash: payload }), { maxLength: 3 }),
+    parent: fc.record({ ...ref, runNumber: anyNumber, key }),
+    forkedFrom,
+    waitMs: some,
+    recalledParts: fc.integer({ min: 1, max: 100 }),
+  },
+  { requiredKeys: ["parts"] },
+);
 const policy: fc.Arbitrary<ChildPolicy> = fc.record(
   {
     onClose: fc.constantFrom("terminate", "cancel", "abandon"),
@@ -606,6 +616,16 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     ...ref,
     runNumber: anyNumber,
     unhandled: fc.array(fc.record({ from: anyNumber, through: anyNumber }), { maxLength: 3 }),
+  }),
+  fc.record({
+    type: fc.constant("HistoryArchive" as const),
+    runs: fc.array(fc.record({ ...ref, runNumber: anyNumber, stub }), { maxLength: 2 }),
+  }),
+  fc.record({
+    type: fc.constant("HistoryRecall" as const),
+    workflowId: ref.workflowId,
+    runNumber: anyNumber,
+    events: payload,
   }),
   fc.record({ type: fc.constant("ClusterRelease" as const), requestId: bytes16 }),
   fc.record({
