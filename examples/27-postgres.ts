@@ -39,7 +39,7 @@ const installments = defineWorkflow(
   },
 );
 
-const log = postgresLog({ url, schema });
+const log = postgresLog({ url, schema, archive: true });
 const runtime = await WorkflowRuntime.open({ log, workflows: [installments] });
 await Promise.all(
   ["ada", "bob", "eve"].map((customer) =>

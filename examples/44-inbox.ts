@@ -21,7 +21,7 @@ const ship = defineWorkflow({ name: "ship", version: 1 }, async (ctx, item: stri
 });
 
 const schema = "raftwork_inbox_example";
-const log = postgresLog({ url, schema });
+const log = postgresLog({ url, schema, archive: true });
 // The first node creates the tables. A migration can do that instead, with `raftwork postgres sql`.
 await (await WorkflowRuntime.open({ log })).close();
 

@@ -40,6 +40,9 @@ spec:
             - name: RAFTWORK_LOG
               valueFrom:
                 secretKeyRef: { name: raftwork-database, key: url }
+            # Moves the histories of ended runs into a table, so that a new pod does not download them.
+            - name: RAFTWORK_LOG_ARCHIVE
+              value: "true"
             # Unsets the variable of deploy/Dockerfile. The node then keeps its copy of the state in a temporary directory.
             - name: RAFTWORK_DATA_DIR
               value: ""

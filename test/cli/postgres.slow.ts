@@ -200,6 +200,12 @@ test("example 44 ships only the order that was committed", async () => {
   expect(ended).not.toEqual(endedWith(0, "shipped the chair"));
 });
 
+test("example 46 finds a failed order with SQL, and repairs it without a second charge", async () => {
+  const env = { DATABASE_URL: await server.createDatabase() };
+  const ended = await launch(["--import", "tsx", "examples/46-ended-runs.ts"], env).ended;
+  expect(ended).toEqual(endedWith(0, "the order of the chair has failed\nshipped the chair"));
+});
+
 test("health and the dashboard name an unreachable database, and recover with it", async () => {
   const log = postgresLog({ url: await server.createDatabase(), lease: "500ms" });
   await using runtime = await WorkflowRuntime.open({ log, logLevel: "silent" });
