@@ -2,6 +2,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { archivedRuns } from "../../src/machine/archive.ts";
+import type { RunView } from "../../src/machine/machine.ts";
 import { hashOfPart } from "../../src/model/archive.ts";
 import type { Command } from "../../src/model/commands/command.ts";
 import { packHistory } from "../../src/model/run-record.ts";
@@ -16,8 +17,8 @@ function ended({ isPacked = false, hasFailed = false }) {
   const bench = new Bench();
   bench.apply(1000, start(), ...[0, 1, 2, 3].map((count) => checkpoint(`step:a#${count}`)));
   bench.apply(isPacked ? 1000 : LATER, hasFailed ? fail() : complete());
-  const run = bench.machine.findRun(RUN.workflowId)!;
-  const row = (seq: number) => bench.state.get(historyKey(RUN, seq))!;
+  const run = bench.machine.findRun(RUN.workflowId) as RunView;
+  const row = (seq: number) => bench.state.get(historyKey(RUN, seq)) as Uint8Array;
   const parts = (isPacked ? [5] : [1, 3, 5]).map((throughSeq) => {
     const events = isPacked ? row(5) : packHistory([row(throughSeq - 1), row(throughSeq)]);
     return { throughSeq, events, hash: hashOfPart(run, events) };
@@ -61,7 +62,7 @@ test("after a whole recall, the state is that of a cluster without an archive", 
       );
       const all = [archive(), archive(), ...recalls, ...deletions];
       for (const batch of [
-        ...choices.map((some) => some.map((at) => all[at % all.length]!)),
+        ...choices.map((some) => some.map((at) => all[at % all.length] as Command)),
         recalls,
       ]) {
         bench.apply(LATER, ...batch);

@@ -146,7 +146,7 @@ describe("commands", () => {
     const found = [...new Set(numbers)].toSorted((one, other) => one - other);
     const all = [
       1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26,
-      27, 28, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 42, 43, 44, 45,
+      27, 28, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 42, 43, 44, 45, 46, 47,
     ];
     expect(found).toEqual(all);
     expect(found).toEqual([...COMMAND_LEVELS.keys()].toSorted((one, other) => one - other));
