@@ -8,6 +8,7 @@
 import { randomUUID } from "node:crypto";
 import type { Socket } from "node:net";
 import type * as Pg from "pg";
+import { invariant } from "../util/assert.ts";
 import type { Logger } from "../util/logger.ts";
 import { unrecorded } from "../workflow/execution/tracing.ts";
 
@@ -19,6 +20,8 @@ export interface ConnectionParts {
   readonly password?: (() => Promise<string>) | undefined;
   readonly logger: Logger;
 }
+
+type Statement = { readonly text: string; readonly values: readonly unknown[] };
 
 const CONNECT_TIMEOUT_MS = 10_000;
 /** A connection without traffic for this long is closed, whether it is idle or waits for an answer, in ms. */
@@ -42,6 +45,18 @@ const PARSERS: Readonly<Record<number, (text: string) => unknown>> = {
     ),
 };
 const TYPES = { getTypeParser: (id: number) => PARSERS[id] ?? String };
+
+/** Decoders of PostgreSQL's binary formats. */
+export const BINARY = {
+  boolean: (bytes: Buffer): boolean => bytes[0] === 1,
+  bigint: (bytes: Buffer): number => Number(bytes.readBigInt64BE()),
+  // A copy, because `pg` reuses its buffer.
+  bytea: (bytes: Buffer): Buffer => Buffer.from(bytes),
+};
+/** A decoder for each column of a result, in the order of the columns. Nulls are not decoded. */
+export type Columns<Row> = { readonly [Name in keyof Row]: (bytes: Buffer) => Row[Name] };
+/** Size of the signature and the flags with which a binary copy starts, in bytes. The length of an extension follows. */
+const COPY_HEADER_BYTES = 15;
 
 /** A connection that runs one statement at a time. */
 export class Connection {
@@ -112,11 +127,45 @@ export class Connection {
 
   /** Runs a statement as a transaction. Unless it is bare, its waits for locks are limited. Rejects with the error of `pg`. */
   run<Row>(text: string, values: readonly unknown[] = [], isBare = false): Promise<Row[]> {
+    if (isBare) return this.#send({ text, values });
+    if (values.length === 0) return this.#send({ text: `${SETTINGS}; ${text}`, values });
+    return this.#send({ text, values }, { text: SETTINGS, values: [] });
+  }
+
+  /**
+   * Runs a select as a binary COPY, because `pg` decodes the fields of all other results as UTF-8. COPY has no parameters, so the values
+   * are settings of its transaction. As literals, they would fill `pg_stat_statements` with one entry for each call.
+   */
+  async copy<Row>(
+    select: string,
+    values: readonly string[],
+    columns: Columns<Row>,
+  ): Promise<Row[]> {
+    const sets = values.map(
+      (_, at) => ` or set_config('raftwork.p${at + 1}', $${at + 1}, true) is null`,
+    );
+    const text = `copy (${select.replaceAll(/\$(\d+)/g, "current_setting('raftwork.p$1')")}) to stdout (format binary)`;
+    const rows: Row[] = [];
+    // The server sends one message for each row, the first with the header, and then -1 as a number of fields.
+    const handleCopyData = ({ chunk }: { chunk: Buffer }): void => {
+      try {
+        const at =
+          rows.length > 0 ? 0 : COPY_HEADER_BYTES + 4 + chunk.readInt32BE(COPY_HEADER_BYTES);
+        if (chunk.readInt16BE(at) !== -1) rows.push(decodeRow(chunk.subarray(at + 2), columns));
+      } catch (cause) {
+        this.close(new Error("Unexpected row in a binary copy", { cause }));
+      }
+    };
+    const methods = { handleCopyData, requiresPreparation: () => true };
+    await this.#send({ text, values: [] }, { text: SETTINGS + sets.join(""), values }, methods);
+    return rows;
+  }
+
+  /** Sends a statement after its settings, in one transaction. `methods` replace those of the query of `pg`. */
+  #send<Row>({ text, values }: Statement, settings?: Statement, methods?: object): Promise<Row[]> {
     return new Promise((resolve, reject) => {
       this.#reject = reject;
-      const isSimple = values.length === 0;
-      const statement = isSimple && !isBare ? `${SETTINGS}; ${text}` : text;
-      const config = { text: statement, values: values as unknown[], types: TYPES };
+      const config = { text, values: values as unknown[], types: TYPES };
       const query = new this.#parts.pg.Query(config, (error, results) => {
         if (error) reject(error);
         else resolve(([results].flat().at(-1) as Pg.QueryResult).rows as Row[]);
@@ -124,13 +173,13 @@ export class Connection {
       const submit = query.submit.bind(query);
       query.submit = (wire) => {
         wire.stream.cork();
-        if (!isSimple && !isBare) {
-          wire.parse({ name: "", text: SETTINGS, types: [] }, true);
-          wire.bind({}, true);
+        if (settings !== undefined) {
+          wire.parse({ name: "", text: settings.text, types: [] }, true);
+          wire.bind({ values: settings.values as string[] }, true);
           wire.execute({}, true);
         }
         // The client has just applied `pg.defaults.binary`.
-        Object.assign(query, { binary: false });
+        Object.assign(query, { binary: false }, methods);
         submit(wire);
         wire.stream.uncork();
       };
@@ -146,6 +195,18 @@ export class Connection {
     this.client.end(ignore);
     this.client.connection.stream.destroy();
   }
+}
+
+function decodeRow<Row>(fields: Buffer, columns: Columns<Row>): Row {
+  const row: Record<string, unknown> = {};
+  let end = 0;
+  for (const name in columns) {
+    const length = fields.readInt32BE(end);
+    end += 4 + Math.max(0, length);
+    row[name] = length < 0 ? null : columns[name](fields.subarray(end - length, end));
+  }
+  invariant(end === fields.length, "a row must have the expected columns");
+  return row as Row;
 }
 
 function ignore(): void {}

@@ -10,9 +10,11 @@ import type * as Pg from "pg";
 import { InvalidArgumentError, RuntimeClosedError } from "../errors/index.ts";
 import { importModule } from "../util/import-module.cjs";
 import { type Logger, silentLogger } from "../util/logger.ts";
-import { Connection, type ConnectionParts, SILENCE_MS } from "./connection.ts";
+import { type Columns, Connection, type ConnectionParts, SILENCE_MS } from "./connection.ts";
 import { codeOf, databaseError, isBrokenConnection, isConflict } from "./errors.ts";
 import { quoted } from "./schema.ts";
+
+type Value = string | number | Uint8Array | readonly Value[];
 
 /** A database with Raftwork's tables. */
 export interface Database {
@@ -29,6 +31,8 @@ export interface Database {
    * wait for a lock without limit and must return no bytea.
    */
   query<Row>(text: string, values?: readonly unknown[], isBare?: boolean): Promise<Row[]>;
+  /** Like `query`, for a select whose bytea should not travel as hex, at twice the size. Each parameter needs a cast: `$1::bigint`. */
+  readBinary<Row>(select: string, values: readonly Value[], columns: Columns<Row>): Promise<Row[]>;
   /** Starts listening, unless it is listening or cannot. Call it again to replace a broken connection. Never rejects. */
   listen(channel: string, onNotification: (payload: string) => void): Promise<void>;
   /** Closes all connections, and sends the statements in flight again on new ones. */
@@ -120,7 +124,18 @@ class PooledDatabase implements Database {
     return performance.now() - this.#deniedAt >= LOCKED_OUT_MS;
   }
 
-  async query<Row>(text: string, values?: readonly unknown[], isBare = false): Promise<Row[]> {
+  query<Row>(text: string, values?: readonly unknown[], isBare = false): Promise<Row[]> {
+    return this.#send(text, (on, tagged, isFirst) => on.run(tagged, values, isBare && isFirst));
+  }
+
+  readBinary<Row>(select: string, values: readonly Value[], columns: Columns<Row>): Promise<Row[]> {
+    return this.#send(select, (on, tagged) => on.copy(tagged, values.map(textOf), columns));
+  }
+
+  async #send<Row>(
+    text: string,
+    run: (on: Connection, tagged: string, isFirst: boolean) => Promise<Row[]>,
+  ): Promise<Row[]> {
     const statement = text.replaceAll("raftwork.", this.#schemaPrefix);
     if (this.#running < POOL_SIZE) this.#running += 1;
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));
@@ -134,8 +149,7 @@ class PooledDatabase implements Database {
           connection ??= this.#newConnection();
           if (isNew) await connection.open();
           unwatch = this.#watch(connection, (sends * this.#leaseMs) / 2);
-          const tagged = connection.tag + statement;
-          const rows = await connection.run<Row>(tagged, values, isBare && sends === 1);
+          const rows = await run(connection, connection.tag + statement, sends === 1);
           this.#deniedAt = Infinity;
           return rows;
         } catch (cause) {
@@ -249,6 +263,13 @@ class PooledDatabase implements Database {
     this.#connections.add(connection);
     return connection;
   }
+}
+
+/** Returns a value in PostgreSQL's input syntax. */
+function textOf(value: Value): string {
+  if (typeof value !== "object") return String(value);
+  if ("byteLength" in value) return `\\x${Buffer.from(value).toString("hex")}`;
+  return `{${value.map((one) => `"${textOf(one).replaceAll(/["\\]/g, "\\$&")}"`).join()}}`;
 }
 
 /** Sends a statement after each period of silence, and closes the connection if the last one is unanswered. */

@@ -16,6 +16,7 @@ import {
   levelOfState,
 } from "../storage/backup-file.ts";
 import type { GroupSnapshot } from "../storage/group/snapshot.ts";
+import { BINARY } from "./connection.ts";
 import { type Database, DURABLY } from "./database.ts";
 import type { Position } from "./local-state.ts";
 import { HASH_BYTES, ORIGIN } from "./tables.ts";
@@ -31,7 +32,7 @@ interface Leader {
 const NEWEST = `select snapshot, idx, log.term, hash, (select count(*) from raftwork.snapshot where id = snapshot) as parts
   from raftwork.cluster join raftwork.log on idx = snapshot_idx where idx > $1`;
 const PARTS =
-  "select bytes from raftwork.snapshot where id = $1 and part >= $2 order by part limit 16";
+  "select bytes from raftwork.snapshot where id = $1::uuid and part >= $2::integer order by part limit 16";
 /** Durable, because a crash between two parts need not fail a statement. */
 const ADD_PART = `insert into raftwork.snapshot values ($1, $2, $3, $4) on conflict do nothing returning ${DURABLY}`;
 const PUBLISH = `update raftwork.cluster set previous = snapshot, previous_idx = snapshot_idx,
@@ -59,7 +60,7 @@ export async function readSnapshot(
   const { snapshot: id, idx, term, hash } = found;
   async function* parts(): AsyncGenerator<Uint8Array> {
     for (let part = 0; ; ) {
-      const rows = await database.query<{ bytes: Buffer }>(PARTS, [id, part]);
+      const rows = await database.readBinary(PARTS, [id, part], { bytes: BINARY.bytea });
       if (rows.length === 0) break;
       for (const { bytes } of rows) yield bytes;
       part += rows.length;

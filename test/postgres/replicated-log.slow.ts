@@ -37,13 +37,18 @@ class Machine {
       await new Promise<void>((resolve) => this.scheduler.setImmediate(resolve));
       if (this.isIsolated) throw new DatabaseUnavailableError({ database: "", reason: "isolated" });
     };
-    const query = async (text: string, values?: unknown[]) => {
+    const send = async <T>(statement: () => Promise<T>) => {
       await passed();
-      const rows = await database.query(text, values);
+      const rows = await statement();
       await passed();
       return rows;
     };
-    return { name: database.name, query, reconnect: () => database.reconnect() } as Database;
+    return {
+      name: database.name,
+      query: (text, values) => send(() => database.query(text, values)),
+      readBinary: (...args) => send(() => database.readBinary(...args)),
+      reconnect: () => database.reconnect(),
+    } as Database;
   }
 }
 

@@ -11,6 +11,7 @@ import { Duplex } from "node:stream";
 import { createBrotliCompress, createBrotliDecompress } from "node:zlib";
 import { Client, types } from "pg";
 import { RuntimeClosedError } from "../../src/errors/index.ts";
+import { BINARY, type Columns } from "../../src/postgres/connection.ts";
 import type { Database } from "../../src/postgres/database.ts";
 import { databaseError } from "../../src/postgres/errors.ts";
 import { PostgresHost } from "../../src/postgres/host.ts";
@@ -195,6 +196,13 @@ export class PostgresNodes extends MemoryNodes {
       isLockedOut: false,
       reconnect: () => {},
       query,
+      readBinary: async <Row>(text: string, values: readonly unknown[], columns: Columns<Row>) => {
+        const rows = await query<Row>(text, values);
+        for (const name in columns)
+          for (const row of columns[name] === BINARY.bigint ? rows : [])
+            row[name] &&= Number(row[name]) as never;
+        return rows;
+      },
       listen: async (channel: string, onNotification: (payload: string) => void) => {
         if (database.isListening) return;
         database.isListening = true;
