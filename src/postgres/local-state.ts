@@ -33,8 +33,8 @@ const group = ONLY_GROUP;
 const META_KEY = groupMetaKey(group);
 /** Fields of the group's record that only Raft uses. */
 const UNUSED = { replicaId: 1, confState: EMPTY_CONF_STATE, saveNumber: 1, flushNumber: 0 };
-/** Size of a write while a snapshot is installed, in bytes. */
-const BATCH_BYTES = 1024 * 1024;
+/** Size of a write while a snapshot is installed, in bytes. The rows of larger ones reach V8's old generation. */
+const BATCH_BYTES = 256 * 1024;
 
 /** The state on this node's disk. */
 export class LocalState {

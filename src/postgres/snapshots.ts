@@ -7,7 +7,7 @@
 import { randomBytes, randomUUID } from "node:crypto";
 import { DatabaseMismatchError, DatabaseUnavailableError } from "../errors/index.ts";
 import { COMMAND_LEVEL } from "../model/commands/command-levels.ts";
-import type { StateRow } from "../model/state/state-reader.ts";
+import type { StateReader, StateRow } from "../model/state/state-reader.ts";
 import type { StateAt } from "../runtime/log-option.ts";
 import {
   type BackupInfo,
@@ -24,10 +24,20 @@ import { HASH_BYTES, ORIGIN } from "./tables.ts";
 type Pages = AsyncIterable<readonly StateRow[]>;
 
 /** The leader of `term`. Its work stops early when `leads` returns false. */
-interface Leader {
+export interface Leader {
   readonly term: number;
   readonly leads: () => boolean;
 }
+
+interface Writer extends Leader {
+  /** Called with the size of each block of rows, in bytes. */
+  readonly onEncoded?: (bytes: number) => void;
+}
+
+/** Minimum size of a part, except for the last, in bytes. Each part costs a commit. */
+const PART_BYTES = 128 * 1024;
+/** Number of pages after which a scan starts anew. A scan keeps all files of LevelDB that existed at its start, unlike the view. */
+const SCAN_PAGES = 32;
 
 const NEWEST = `select snapshot, idx, log.term, hash, (select count(*) from raftwork.snapshot where id = snapshot) as parts
   from raftwork.cluster join raftwork.log on idx = snapshot_idx where idx > $1`;
@@ -78,19 +88,27 @@ export async function readSnapshot(
   return { position: { index: Number(idx), term: Number(term), hash }, pages: pages() };
 }
 
-/** Writes a snapshot, then deletes the rows that no node needs. */
+/** Writes a snapshot and makes it the newest. */
 export async function writeSnapshot(
   database: Database,
   { index, term: entryTerm, state }: GroupSnapshot,
-  { term, leads }: Leader,
+  leader: Writer,
 ): Promise<void> {
-  await trim(database, { term, leads });
-  const pages = state.scan({ gte: "", lt: "\u{10ffff}" });
-  const writer = { term, leads, commandLevel: levelOfState(state) };
+  const pages = allRows(state);
+  const writer = { ...leader, commandLevel: levelOfState(state) };
   const id = await writeParts(database, { index, term: entryTerm, pages }, writer);
-  if (id === null) return;
-  await database.query(PUBLISH, [id, index, term]);
-  await trim(database, { term, leads });
+  if (id !== null) await database.query(PUBLISH, [id, index, leader.term]);
+}
+
+async function* allRows(view: StateReader): Pages {
+  for (let [gte, pages] = ["", SCAN_PAGES]; pages === SCAN_PAGES; ) {
+    pages = 0;
+    for await (const page of view.scan({ gte, lt: "\u{10ffff}" })) {
+      yield page;
+      gte = `${page.at(-1)?.key}\0`;
+      if ((pages += 1) === SCAN_PAGES) break;
+    }
+  }
 }
 
 /** Deletes the previous snapshot, and the log before the newest. */
@@ -125,17 +143,22 @@ export async function restoreSnapshot(database: Database, state: StateAt): Promi
 async function writeParts(
   database: Database,
   { index, term, pages }: StateAt,
-  writer: Leader & { readonly commandLevel: number },
+  writer: Writer & { readonly commandLevel: number },
 ): Promise<string | null> {
   const id = randomUUID();
   const unnamed = { clusterId: "", nodeId: "", time: 0, workflows: [], encryptionKey: null };
   const info: BackupInfo = { ...unnamed, index, term };
   const header = { info, commandLevel: writer.commandLevel, keyCheck: "" };
   let part = 0;
-  for await (const bytes of encodeBackup(header, pages, null)) {
+  const blocks: Uint8Array[] = [];
+  const addPart = (): Promise<unknown> =>
+    database.query(ADD_PART, [id, part++, writer.term, Buffer.concat(blocks.splice(0))]);
+  for await (const block of encodeBackup(header, pages, null)) {
     if (!writer.leads()) return null;
-    await database.query(ADD_PART, [id, part, writer.term, bytes]);
-    part += 1;
+    if (blocks.reduce((sum, { length }) => sum + length, 0) >= PART_BYTES) await addPart();
+    blocks.push(block);
+    writer.onEncoded?.(block.length);
   }
+  await addPart();
   return id;
 }

@@ -54,6 +54,9 @@ const TABLE_BYTES = 8 * MIB;
 const BLOCK_BYTES = 16 * 1024;
 /** Rows added to a batch per event loop turn: about half a millisecond of work. */
 const ROWS_AT_ONCE = 256;
+/** A large batch adds more rows per turn, up to the maximum. At a fixed rate, a busy node would change rows faster than it saves them. */
+const TURNS_PER_BATCH = 4;
+const ROWS_AT_ONCE_MAX = 4096;
 /**
  * If at least this many bytes were written since opening, `close` flushes them to a table. Otherwise the next open would have to replay
  * them row by row from the write-ahead file.
@@ -178,9 +181,11 @@ export class LevelStore implements KeyValueStore {
     this.#batch ??= this.#database.batch() as ReusedBatch;
     const batch = this.#batch;
     const writtenBefore = this.#writtenBytes;
+    const share = Math.ceil(keys.length / TURNS_PER_BATCH);
+    const rowsAtOnce = Math.min(Math.max(ROWS_AT_ONCE, share), ROWS_AT_ONCE_MAX);
     let putBytes = 0;
     for (let row = 0; row < keys.length; row += 1) {
-      if (row > 0 && row % ROWS_AT_ONCE === 0) await nextTurn();
+      if (row > 0 && row % rowsAtOnce === 0) await nextTurn();
       const key = keys[row] ?? "";
       const value = values[row] ?? null;
       this.#writtenBytes += key.length + (value?.length ?? 0);
