@@ -12,6 +12,7 @@ import { measureDeleting } from "./deleting.ts";
 import { measureDeployments } from "./deployments.ts";
 import { measureDisk } from "./disk.ts";
 import { DISTURBANCES } from "./disturbance.ts";
+import { measureEndedRuns } from "./ended-runs.ts";
 import { measureFailover } from "./failover.ts";
 import { compare, type Figure, print, readFigures } from "./figures.ts";
 import { measureGraphPage } from "./graph-page.ts";
@@ -52,6 +53,8 @@ Benchmarks (default: --workload W1 --nodes 1):
   --old-store 30000 [--keep FOLDER]           reads and writes of a node with that many realistic runs;
       [--parts reads,writes]                  FOLDER retains the store for the next call. Other parts: join,
       [--postgres URL]                        expiry, backup, and with a URL postgres-start and postgres-day
+  --ended-runs 100000 --postgres URL          starts, memory and speed of a node without a disk, with the archive
+      [--parts start]                         and as release 0.5.0; or only a start with the archive
   --inbox 100000 --postgres URL               from a commit to the first step, also beside that many waiting rows
   --deployments 5 [--postgres URL]            the longest pause in each of that many days of deployments
   --deleting 10000                            deleting that many runs
@@ -103,6 +106,7 @@ const { values, positionals } = parseArgs({
     sleepers: { type: "string" },
     runs: { type: "string" },
     "old-store": { type: "string" },
+    "ended-runs": { type: "string" },
     keep: { type: "string" },
     postgres: { type: "string" },
     inbox: { type: "string" },
@@ -214,6 +218,7 @@ const SIZED = [
     min: 1,
     measure: (days: number) => measureDeployments(days, values.postgres),
   },
+  { option: "ended-runs", min: 100, measure: (runs: number) => measureEndedRuns(runs, values) },
   { option: "inbox", min: 1, measure: (rows: number) => measureInbox(rows, values.postgres) },
   { option: "deleting", min: 1, measure: measureDeleting },
   { option: "disk", min: 1, measure: measureDisk },
