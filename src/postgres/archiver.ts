@@ -94,6 +94,12 @@ export class Archiver implements Archive {
     );
   }
 
+  /** Percentage of the ended runs whose histories are in the archive, rounded down. */
+  get archivedPercent(): number {
+    const { machine, overlay } = this.#parts.applyLoop;
+    return Math.floor((100 * archivedRuns(overlay)) / Math.max(1, machine.endedRuns));
+  }
+
   /** Does the work that is due. */
   wake(): void {
     if (this.#term !== null || this.isCatchingUp) this.#job.wake();

@@ -152,6 +152,8 @@ export class PostgresHost implements RaftHost {
       ...shared,
       log,
       openSnapshot: () => this.openSnapshot(),
+      archivedPercent: () => this.#archiver?.archivedPercent ?? 0,
+      isArchiving: () => this.#group?.leads !== true || this.#archiver?.isCatchingUp === true,
     });
     this.#membership = new Job("membership", shared, () => this.#updateMembers());
     const calls = { transport: this.#transport, logger };
@@ -478,6 +480,7 @@ export class PostgresHost implements RaftHost {
     if (nodes.length > 1) this.#messages.poll();
     this.#messages.nodesChanged();
     this.#trimming.check();
+    this.#trimming.checkArchive();
     this.#membership.wake();
     this.#environmentCheck?.wake();
     this.#drain?.wake();
