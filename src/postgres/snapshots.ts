@@ -24,12 +24,15 @@ import { HASH_BYTES, ORIGIN } from "./tables.ts";
 type Pages = AsyncIterable<readonly StateRow[]>;
 
 /** The leader of `term`. Its work stops early when `leads` returns false. */
-export interface Leader {
+interface Leader {
   readonly term: number;
   readonly leads: () => boolean;
 }
 
-interface Writer extends Leader {
+/** A leader that writes a snapshot. */
+export interface Writer extends Leader {
+  /** Percentage of the ended runs whose histories are in the archive. It is stored in the header, where readers ignore it. */
+  readonly archivedPercent?: number;
   /** Called with the size of each block of rows, in bytes. */
   readonly onEncoded?: (bytes: number) => void;
 }
@@ -41,6 +44,9 @@ const SCAN_PAGES = 32;
 
 const NEWEST = `select snapshot, idx, log.term, hash, (select count(*) from raftwork.snapshot where id = snapshot) as parts
   from raftwork.cluster join raftwork.log on idx = snapshot_idx where idx > $1`;
+/** Selects `archivedPercent` of the snapshot that the column `snapshot` names; null if its header has none. */
+export const ARCHIVED_PERCENT = `select substring(encode(substring(bytes for 64), 'escape') from '"archivedPercent":([0-9]+)')
+  from raftwork.snapshot where id = snapshot and part = 0`;
 const PARTS =
   "select bytes from raftwork.snapshot where id = $1::uuid and part >= $2::integer order by part limit 16";
 /** Durable, because a crash between two parts need not fail a statement. */
@@ -148,7 +154,8 @@ async function writeParts(
   const id = randomUUID();
   const unnamed = { clusterId: "", nodeId: "", time: 0, workflows: [], encryptionKey: null };
   const info: BackupInfo = { ...unnamed, index, term };
-  const header = { info, commandLevel: writer.commandLevel, keyCheck: "" };
+  const { archivedPercent, commandLevel } = writer;
+  const header = { archivedPercent, info, commandLevel, keyCheck: "" };
   let part = 0;
   const blocks: Uint8Array[] = [];
   const addPart = (): Promise<unknown> =>

@@ -115,7 +115,7 @@ test("a starting node reads the log no faster than its disk saves", async () => 
   const url = await server.createDatabase();
   {
     await using first = await open(url, { snapshotAfterBytes: 100 * MIB });
-    await add(first, 24);
+    await add(first, 16);
   }
   let [unsaved, unsavedMax] = [0, 0];
   around(LocalState.prototype, "save", async (call, { values }: { values: Uint8Array[] }) => {
@@ -166,11 +166,75 @@ test("the log grows in proportion to a snapshot while a busy leader writes it", 
 test("runs continue while a snapshot is stuck", async () => {
   const url = await server.createDatabase();
   await using node = await open(url, { snapshotAfterBytes: MIB });
-  const added = add(node, 7);
+  const added = add(node, 6);
   around(Connection.prototype, "run", async (call, text: string) => {
     if (text.includes(".snapshot values")) await added;
     return call();
   });
   await added;
   await expect.poll(() => snapshotIndex(url)).toBeGreaterThan(0);
+});
+
+/** Returns a database whose snapshot has at least 1 MiB of histories, and whose log is shorter than that. */
+async function withHistories(): Promise<{ url: string; index: number }> {
+  const url = await server.createDatabase();
+  await using first = await open(url, { snapshotAfterBytes: MIB });
+  await add(first, 1);
+  await expect.poll(() => snapshotIndex(url)).toBeGreaterThan(0);
+  return { url, index: await snapshotIndex(url) };
+}
+
+/** Holds the statements with a text until the returned function is called. */
+function hold(part: string): () => void {
+  let release = () => {};
+  const released = new Promise<void>((resolve) => (release = resolve));
+  around(Connection.prototype, "run", (call, text: string) =>
+    text.includes(part) ? released.then(call) : call(),
+  );
+  return release;
+}
+
+const snapshotBytes = (url: string) =>
+  one(
+    url,
+    "select sum(length(bytes)) from raftwork.snapshot where id = (select snapshot from raftwork.cluster)",
+  );
+
+test("snapshots wait for old histories to move, up to a size of the log, and one follows", async () => {
+  const { url, index } = await withHistories();
+  const release = hold("json_to_recordset");
+  await using node = await open(url, { snapshotAfterBytes: MIB, archive: true });
+  await add(node, 3.5);
+  expect(await snapshotIndex(url)).toBe(index);
+  await add(node, 1);
+  await expect.poll(() => snapshotIndex(url)).toBeGreaterThan(index);
+  const large = await snapshotBytes(url);
+  release();
+  await expect.poll(() => snapshotBytes(url)).toBeLessThan(large / 3);
+});
+
+test("the next leader writes the snapshot after a migration, and no later one repeats it", async () => {
+  const { url, index } = await withHistories();
+  let failures = 0;
+  let isFailing = true;
+  around(Connection.prototype, "run", async (call, text: string) => {
+    if (!isFailing || !text.includes(".snapshot values")) return call();
+    failures += 1;
+    throw new Error("no space");
+  });
+  {
+    await using _migrating = await open(url, { archive: true });
+    await expect.poll(() => failures).toBeGreaterThan(0);
+  }
+  expect(await snapshotIndex(url)).toBe(index);
+  isFailing = false;
+  {
+    await using _next = await open(url);
+    await expect.poll(() => snapshotBytes(url)).toBeLessThan(MIB / 8);
+  }
+  const after = await snapshotIndex(url);
+  await using later = await open(url);
+  await add(later, 1 / 8);
+  await expect.poll(() => one(url, "select count(*) from raftwork.ended_runs")).toBe(9);
+  expect(await snapshotIndex(url)).toBe(after);
 });
