@@ -117,6 +117,8 @@ async function freshSnapshot({ sql }: Cluster, node: NodeProcess): Promise<void>
       where snapshot_idx < ${index} and snapshot_at > now() - interval '1 hour'`);
     await delay(POLL_MS);
   }
+  // The release would replay the whole log, which remains until the second snapshot.
+  await sql("delete from raftwork.log where idx < (select snapshot_idx from raftwork.cluster)");
 }
 
 /** Copies the rows that a new node needs. */
@@ -124,9 +126,8 @@ async function copy({ schema: from }: Cluster, { schema, sql }: Cluster): Promis
   await sql(`create schema ${schema}`);
   for (const table of ["cluster", "log", "snapshot", "node", "message"]) {
     await sql(`create table raftwork.${table} (like ${from}.${table} including all)`);
-    const filter = table === "log" ? "idx >= (select snapshot_idx from raftwork.cluster)" : "true";
     await sql(
-      `insert into raftwork.${table} overriding system value select * from ${from}.${table} where ${filter}`,
+      `insert into raftwork.${table} overriding system value select * from ${from}.${table}`,
     );
   }
   await sql("alter table raftwork.node alter id restart with 100");
