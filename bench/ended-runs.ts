@@ -143,10 +143,18 @@ async function migrate(cluster: Cluster, runs: number): Promise<void> {
   await using node = cluster.open();
   await node.started;
   const from = performance.now();
-  let total = runs;
-  for (; (await sql(`${MOVED} where ended_at < to_timestamp(${oldTime})`)) < runs; total += 200)
-    await node.addRuns(200, MODERATE_AT_ONCE);
-  add("migration_steps", (1000 * STEPS * (total - runs)) / (performance.now() - from), "steps/s");
+  const load = { runs: 0, isOn: true };
+  const work = async (): Promise<void> => {
+    for (; load.isOn; load.runs += 200) await node.addRuns(200, MODERATE_AT_ONCE);
+  };
+  const watch = async (): Promise<void> => {
+    while ((await sql(`${MOVED} where ended_at < to_timestamp(${oldTime})`)) < runs)
+      await delay(2 * POLL_MS);
+    load.isOn = false;
+  };
+  await Promise.all([work(), watch()]);
+  const total = runs + load.runs;
+  add("migration_steps", (1000 * STEPS * load.runs) / (performance.now() - from), "steps/s");
   while ((await sql("select snapshot_idx from raftwork.cluster")) === oldIndex)
     await delay(POLL_MS);
   add("migration", (performance.now() - from) / 1000, "s");
