@@ -36,6 +36,8 @@ export interface PostgresSettings
   readonly isUrlSchemaIgnored: boolean;
 }
 
+/** Half of LevelDB's usual buffers, for a state without histories. A write buffer counts up to four times, in memory and in files. */
+const SMALL_BUFFERS = { writeBufferBytes: 8 * 1024 * 1024, cacheBytes: 8 * 1024 * 1024 };
 const TEMPORARY = "raftwork-state-";
 /** A temporary directory that is younger than this may not be locked yet, in ms. */
 const LOCKED_WITHIN_MS = 60_000;
@@ -66,7 +68,12 @@ export async function openNode(node: OwnParts, settings: PostgresSettings): Prom
       if (node.dataDir === "") await rm(dataDir, { recursive: true, force: true });
     };
     undo.push(onEnded);
-    const backend = await LevelBackend.open({ dataDir, lockTimeoutMs: node.lockTimeoutMs });
+    const buffers = settings.archive === true && SMALL_BUFFERS;
+    const backend = await LevelBackend.open({
+      dataDir,
+      lockTimeoutMs: node.lockTimeoutMs,
+      ...buffers,
+    });
     undo.push(() => backend.close());
     const guard = new NodeGuard({ ...node, dataDir });
     undo.push(() => guard.close());
