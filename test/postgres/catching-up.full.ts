@@ -91,7 +91,9 @@ test("a start downloads the snapshot and the log at their own size", async () =>
     "select (select sum(length(bytes)) from raftwork.log) + sum(length(bytes)) from raftwork.snapshot",
   );
   const connections: Connection[] = [];
-  around(Connection.prototype, "open", (call, _, self) => (connections.push(self), call()));
+  around(Connection.prototype, "open", (call, _, self) =>
+    call().then(() => connections.push(self)),
+  );
   await using second = await open(url);
   expect(connections.reduce((sum, { bytesRead }) => sum + bytesRead, 0)).toBeLessThan(1.1 * stored);
   expect(await second.countRuns({})).toBe(128);
