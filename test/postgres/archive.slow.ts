@@ -49,7 +49,7 @@ test.concurrent("archived runs are read, backed up, forked and deleted on a node
   await expect.poll(() => listed(url), EVENTUALLY).toEqual(["a completed", "b failed"]);
 
   await using follower = await open({ url });
-  expect(await follower.getRun("a").result()).toBe("paid a");
+  expect(await follower.getRun("a").waitForCompletion()).toBe("paid a");
   expect([await historyOf(follower, "a"), await historyOf(follower, "b")]).toEqual(histories);
   expect((await follower.getRun("b").describe()).rootCause).toContain("card declined");
 
@@ -60,7 +60,7 @@ test.concurrent("archived runs are read, backed up, forked and deleted on a node
   await using restored = await WorkflowRuntime.open({ ...common, dataDir });
   expect([await historyOf(restored, "a"), await historyOf(restored, "b")]).toEqual(histories);
 
-  expect(await (await follower.getRun("b").fork()).result()).toBe("paid b");
+  expect(await (await follower.getRun("b").fork()).waitForCompletion()).toBe("paid b");
   expect(reserved.filter((id) => id === "b")).toHaveLength(1);
   await follower.getRun("a").delete();
   await expect.poll(() => listed(url), EVENTUALLY).toEqual(["b completed", "b failed"]);
@@ -96,7 +96,7 @@ test.concurrent("the view has ids and attributes with any character", async ({ e
     },
   ]);
   await using other = await open({ url });
-  expect(await other.getRun(id).result()).toBe("paid c");
+  expect(await other.getRun(id).waitForCompletion()).toBe("paid c");
   await other.getRun(id).delete();
   await expect.poll(() => listed(url), EVENTUALLY).toEqual([]);
 });
