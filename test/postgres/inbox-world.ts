@@ -74,12 +74,12 @@ export class InboxWorld {
   readonly #stops: string[] = [];
   #rows = 0;
 
-  constructor({ retention, ...options } = {}) {
+  constructor({ retention, hasDefaults, ...options } = {}) {
     this.cluster = new SimulatedCluster(
       range(5).map((at) => `n${at}`),
       options,
       {
-        nodes: (shared, pump) => new PostgresNodes(shared, pump),
+        nodes: (shared, pump) => new PostgresNodes({ ...shared, hasDefaults }, pump),
         nodeOptions: (_nodeId, own) => ({ ...own, retention: { ...own.retention, ...retention } }),
       },
     );
