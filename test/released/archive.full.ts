@@ -1,0 +1,76 @@
+// Goal: the histories that a release has written move to the archive when its last node has gone, and not before. Method: three real
+// processes under load, which are upgraded one by one.
+import { execFile } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { expect, onTestFinished, test } from "vitest";
+import {
+  finish,
+  historiesOf,
+  listed,
+  open,
+  POLL,
+  partsOf,
+  untilArchived,
+} from "../postgres/archive-support.ts";
+import { temporaryDirectory } from "../support/directories.ts";
+import { PostgresServer, query } from "../support/postgres.ts";
+import { MixedCluster } from "./mixed-cluster.ts";
+import { buildRelease, root } from "./releases.ts";
+import { Transfers } from "./transfers.ts";
+
+test("the runs of 8cdeda75 are archived after a rolling deployment, and that release is then refused", async () => {
+  const server = await PostgresServer.start({ fsync: "off" });
+  onTestFinished(() => server[Symbol.asyncDispose]());
+  const url = await server.createDatabase();
+  const cluster = await MixedCluster.open("8cdeda75", url);
+  const transfers = await Transfers.start(cluster);
+  await transfers.progress(20);
+  await using first = await open({ url, archive: true });
+  const ids = (await first.listRuns({ status: "completed" })).runs.map((run) => run.workflowId);
+  const histories = await historiesOf(first, ...ids);
+  await first.close();
+
+  await cluster.upgrade(async ({ isMixed }) => {
+    await transfers.progress(5);
+    if (isMixed) expect(await listed(url)).toEqual([]);
+  });
+  await transfers.stopAndCheck();
+  const ended = await cluster.callWithRetry<number>("amber", "count", { status: "completed" });
+  await expect.poll(() => listed(url), POLL).toHaveLength(ended);
+  await using last = await open({ url });
+  await untilArchived(last, ended);
+  expect(await historiesOf(last, ...ids)).toEqual(histories);
+  await last.close();
+
+  await expect(cluster.replace("amber", "released")).rejects.toThrow();
+  await expect.poll(() => cluster.outputOf("amber"), POLL).toMatch(/newer (version|node)/);
+});
+
+test.each([{ from: "the log" }, { from: "a snapshot", snapshotAfterBytes: 1024 }])(
+  "8cdeda75 refuses stubs in $from of a single node that has closed",
+  async ({ snapshotAfterBytes }) => {
+    await using server = await PostgresServer.start({ fsync: "off" });
+    const url = server.url();
+    await using node = await open({ url, archive: true, snapshotAfterBytes });
+    await finish(node, "a");
+    await untilArchived(node, 1);
+    const { appliedIndex } = partsOf(node).applyLoop;
+    const older = () => query(url, "select from raftwork.log where idx < $1", [appliedIndex]);
+    if (snapshotAfterBytes) while ((await older()).length > 0) await finish(node, randomUUID());
+    await node.close();
+
+    const [release, file] = [await buildRelease("8cdeda75"), join(temporaryDirectory(), "new")];
+    const args = [
+      join(root, "test/released/node.mjs"),
+      release,
+      file,
+      JSON.stringify({ postgres: { url } }),
+    ];
+    const ended = promisify(execFile)(process.execPath, args, { env: {}, timeout: POLL.timeout });
+    await expect(ended).rejects.toThrow(
+      snapshotAfterBytes ? "from a newer version" : "upgrade this node",
+    );
+  },
+);
