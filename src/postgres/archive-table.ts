@@ -67,6 +67,7 @@ const INSERT = `with made as (insert into raftwork.archived_history
       null, attributes, substring($2::bytea from start + 1 for length)
     from json_to_recordset($1) part(id text, number bigint, hash text, seq bigint, identity text, idx bigint, name text, version bigint,
       status text, started float8, ended float8, attributes jsonb, start integer, length integer)
+    where not exists (select from raftwork.cluster where term > $3)
     on conflict (workflow_id, run_number, hash) do update set events = excluded.events)
   select ${SERVER}, ${DURABLY}`;
 const OF_RUN =
@@ -146,8 +147,8 @@ export class ArchiveTable implements PartSource {
     return (await this.#query<{ is_on: boolean }>("select is_on from raftwork.archive"))[0]?.is_on;
   }
 
-  /** Stores parts durably. Resolves with the server that has them. */
-  async insert(parts: readonly CopiedPart[]): Promise<string> {
+  /** Stores parts durably, unless `term` has ended, so that their stubs cannot be appended either. Resolves with the server. */
+  async insert(parts: readonly CopiedPart[], term?: number): Promise<string> {
     let end = 0;
     const rows = parts.map(({ run, hash, fromSeq, index, attributes, events: { length } }) => ({
       id: run.workflowId,
@@ -166,7 +167,7 @@ export class ArchiveTable implements PartSource {
       length,
     }));
     const values = [jsonForPostgres(rows), Buffer.concat(parts.map(({ events }) => events))];
-    return (await this.#query<{ server: string }>(INSERT, values))[0]?.server ?? "";
+    return (await this.#query<{ server: string }>(INSERT, [...values, term]))[0]?.server ?? "";
   }
 
   /** Returns a text that identifies the running server. */

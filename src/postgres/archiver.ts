@@ -266,7 +266,7 @@ export class Archiver implements Archive {
         [events, bytes] = [events + run.historyLength, bytes + run.historyBytes];
       }
       if (batch.runs.length === 0) continue;
-      await this.#insert(batch);
+      await this.#insert(batch, term);
       await this.#propose({ type: "HistoryArchive", runs: batch.runs }, term.number);
       await this.#confirm();
     }
@@ -282,7 +282,7 @@ export class Archiver implements Archive {
     const parts: CopiedPart[] = [];
     for (let fromSeq = 0; fromSeq < run.historyLength; ) {
       if (fromSeq > 0) {
-        await this.#insert(batch);
+        await this.#insert(batch, term);
         const current = this.#movable(runKey(run), term);
         if (current === undefined || identityOf(current) !== identityOf(run)) return undefined;
       }
@@ -321,10 +321,10 @@ export class Archiver implements Archive {
     return { events: packHistory(rows), throughSeq: fromSeq + rows.length - 1 };
   }
 
-  async #insert(batch: Batch): Promise<void> {
+  async #insert(batch: Batch, term: Term): Promise<void> {
     const parts = batch.parts.splice(0);
     if (parts.length > 0)
-      this.#unconfirmed.push({ parts, server: await this.source.insert(parts) });
+      this.#unconfirmed.push({ parts, server: await this.source.insert(parts, term.number) });
   }
 
   /**

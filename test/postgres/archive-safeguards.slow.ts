@@ -94,6 +94,21 @@ test("the late mark of a deposed leader spares the next run with that id", async
   expect(await world.listed()).toEqual(["a completed"]);
 });
 
+test("the late copy of a deposed leader does not bring a deleted run back", async () => {
+  const { world } = await withRun({ text: "secret" });
+  const copy = world.hold("copy");
+  await copy.reached();
+  const resume = world.freeze("n1");
+  await world.untilArchived(1);
+  await world.delete("a");
+  await world.run(1000);
+  await world.skip(90);
+  resume();
+  await copy.release();
+  expect(await world.listed()).toEqual([]);
+  expect(await world.tablesWith("secret")).not.toContain("archived_history");
+});
+
 test("the next leader marks a run whose leader died after the deletion", async () => {
   const { world } = await withRun();
   await world.untilArchived(1);
