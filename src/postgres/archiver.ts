@@ -348,6 +348,8 @@ export class Archiver implements Archive {
       const part = run && partsOf(run)[reader.history.stubOf(run)?.recalledParts ?? 0];
       if (part === undefined) return;
       const events = await this.read(part);
+      // An entry after the run's deletion might outlast the snapshots that erase it.
+      if (reader.findRun(workflowId, runNumber)?.closedAt !== part.run.closedAt) return;
       if (!(await this.#propose({ type: "HistoryRecall", workflowId, runNumber, events }, term)))
         return;
     }

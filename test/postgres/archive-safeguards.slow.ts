@@ -130,6 +130,22 @@ test("the rows of a deleted run stay for an hour, and then go", async () => {
   expect(await world.tablesWith("secret")).not.toContain("archived_history");
 });
 
+test("a slow recall does not write a deleted run into the log", async () => {
+  const { world } = await withRun({ text: "secret" });
+  await world.untilArchived(1);
+  const read = world.hold("read");
+  void partsOf(world.nodes.node("n1")).reader.history.archive.recall({
+    workflowId: "a",
+    runNumber: 1,
+  });
+  await read.reached();
+  await world.delete("a");
+  await world.skip(60);
+  await read.release();
+  await world.skip(60);
+  expect(await world.tablesWith("secret")).toEqual([]);
+});
+
 test("a backup has the archived histories", async () => {
   const { world, history } = await withRun({ failsIn: "a" });
   await world.untilArchived(1);
