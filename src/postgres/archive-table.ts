@@ -68,7 +68,7 @@ const INSERT = `with made as (insert into raftwork.archived_history
     from json_to_recordset($1) part(id text, number bigint, hash text, seq bigint, identity text, idx bigint, name text, version bigint,
       status text, started float8, ended float8, attributes jsonb, start integer, length integer)
     where not exists (select from raftwork.cluster where term > $3)
-    on conflict (workflow_id, run_number, hash) do update set events = excluded.events)
+    on conflict (workflow_id, run_number, hash) do update set events = excluded.events, deleted_at = null)
   select ${SERVER}, ${DURABLY}`;
 const OF_RUN =
   "from raftwork.archived_history where workflow_id = run.id and run_number = run.number";

@@ -155,6 +155,25 @@ test("a backup fails, and names the run, if a history is missing", async () => {
   );
 });
 
+test("a deleted run that a restore brings back beside its old rows is not erased", async () => {
+  await using source = await archived();
+  const [{ url }, file] = [source, newPath()];
+  await source.node.backup(file);
+  await source.node.getRun("short").delete();
+  await expect.poll(() => listed(url), POLL).toHaveLength(IDS.length - 1);
+  await source.node.close();
+  await query(url, "set search_path = raftwork; drop table cluster, log, snapshot, node, message");
+  await WorkflowRuntime.restore(file, { log: postgresLog({ url }) });
+  await using node = await open({ url });
+  await untilArchived(node, IDS.length);
+  expect(
+    await query(
+      url,
+      "select workflow_id from raftwork.archived_history where deleted_at is not null",
+    ),
+  ).toEqual([]);
+});
+
 test("a dump opens in another environment, with an archive of its own", async () => {
   await using source = await archived({ environment: "production" });
   const [run, dump, url] = [promisify(execFile), newPath(), await server.createDatabase()];
