@@ -50,8 +50,8 @@ create view raftwork.ended_runs as
 const PAGE_ROWS = 1000;
 const DENIED = "42501";
 
-/** Returns no row if the tables are missing, or `archive` is the application's own table. Needs no privilege. */
-const PROBE = `select (select string_agg(privilege || ' on ' || name::text, ', ')
+/** Returns no row if the tables are missing, or `archive` is the application's own table. Needs no privilege, nor does a table's size. */
+const PROBE = `select pg_relation_size(conrelid) > 0 as used, (select string_agg(privilege || ' on ' || name::text, ', ')
     from unnest(array[conrelid::regclass, to_regclass('raftwork.archived_history')]) name, unnest(array['select', 'insert', 'update', 'delete']) privilege
     where not has_table_privilege(name, privilege)) as missing
   from pg_constraint where conrelid = to_regclass('raftwork.archive') and conname = 'raftwork_archive_v1'`;
@@ -111,14 +111,14 @@ export class ArchiveTable implements PartSource {
 
   /**
    * Stores a node's option, and creates the tables if that needs them.
-   * @throws {DatabaseAccessDeniedError} if they exist, and the user lacks a privilege. @throws {DatabaseMismatchError}
+   * @throws {DatabaseAccessDeniedError} if the option is or has been on, and the user lacks a privilege. @throws {DatabaseMismatchError}
    */
   async open(isOn: boolean | undefined, logger: Logger): Promise<void> {
     const { name: database } = this.#database;
     const mismatch = (reason: string): never => {
       throw new DatabaseMismatchError({ database, reason: `the option archive needs ${reason}` });
     };
-    const exists = await this.#exists();
+    const exists = await this.#exists(isOn);
     if (exists && isOn === false) await this.#query(TURN_OFF);
     if (isOn !== true) return;
     const [encoding] = await this.#query<{ name: string }>(NARROW_ENCODING);
@@ -133,7 +133,7 @@ export class ArchiveTable implements PartSource {
           "the archive is off, because this user may not create its tables",
         );
       }
-      if (!(await this.#exists()))
+      if (!(await this.#exists(isOn)))
         mismatch(
           "the names archive, archived_history and ended_runs, but one is taken in this schema",
         );
@@ -204,9 +204,11 @@ export class ArchiveTable implements PartSource {
     return (await this.#query(ERASE)).length > 0;
   }
 
-  async #exists(): Promise<boolean> {
-    const [found] = await this.#query<{ missing: string | null }>(PROBE);
+  /** `raftwork postgres sql` creates the tables for every application, so they count only once a node wants them. */
+  async #exists(isWanted = false): Promise<boolean> {
+    const [found] = await this.#query<{ used: boolean; missing: string | null }>(PROBE);
     if (!found?.missing) return found !== undefined;
+    if (!found.used && !isWanted) return false;
     const reason = `grant the user ${found.missing}`;
     throw new DatabaseAccessDeniedError({ database: this.#database.name, reason });
   }

@@ -75,6 +75,22 @@ describe("roles", () => {
     await query(url, (await raftwork("postgres", "sql", "--grant", "app")).repeat(2));
     await expectToWork(asApp(url));
   });
+
+  test("one without privileges on the tables is refused only if the archive is used", async () => {
+    const url = await granted();
+    await query(url, await raftwork("postgres", "sql"));
+    await expectUndisturbed(asApp(url));
+    await expectUndisturbed(asApp(url), false);
+    const denied = {
+      code: "ERR_DATABASE_ACCESS_DENIED",
+      message: expect.stringContaining("select on raftwork.archived_history"),
+    };
+    await expect(open({ url: asApp(url), archive: true })).rejects.toMatchObject(denied);
+    for (const archive of [true, false]) {
+      await (await open({ url, archive })).close();
+      await expect(open({ url: asApp(url) })).rejects.toMatchObject(denied);
+    }
+  });
 });
 
 describe("databases", () => {
