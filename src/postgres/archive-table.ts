@@ -74,10 +74,10 @@ const OF_RUN =
   "from raftwork.archived_history where workflow_id = run.id and run_number = run.number";
 const READ = `select (select events ${OF_RUN} and hash = run.hash) as events
   from unnest($1::text[], $2::bigint[], $3::bytea[]) with ordinality run(id, number, hash, place) order by place`;
-/** A deposed leader may insert a later part after the first has been marked. */
+/** A deposed leader may insert a later part after the first has been marked. The aggregate leaves the planner only the primary key. */
 const COUNT = `select ((select count(*) from raftwork.archived_history where ${LISTED}) + count(*))::float8 as count
   from (select distinct workflow_id as id, run_number as number, identity from raftwork.archived_history where ${LATER}) run
-  where not exists (select ${OF_RUN} and identity = run.identity and ${LISTED} offset 0)`;
+  where not (select bool_or(identity = run.identity and ${LISTED}) ${OF_RUN})`;
 const LIST = `select workflow_id as "workflowId", run_number::float8 as "runNumber", array_agg(identity) filter (where deleted_at is null) as identities
   from raftwork.archived_history where (workflow_id, run_number) > ($1, $2) group by workflow_id, run_number order by workflow_id, run_number limit ${PAGE_ROWS}`;
 /** The subquery makes the planner use the index, whatever its statistics say. */

@@ -219,3 +219,41 @@ describe("faults", () => {
     expect(node.cluster.info().term).toBe(term);
   });
 });
+
+test("only the count reads all of 200,000 rows, and only once, with any statistics", async () => {
+  const url = await server.createDatabase();
+  await (await open({ url })).close();
+  await query(url, ARCHIVE_TABLES);
+  const fill = (from: number, through: number) =>
+    `insert into raftwork.archived_history select md5(n::text), 1, '', (n % 500 = 1)::int, '', 1, 'report', 1, 'completed', now(),
+      now() - n * interval '1 s', case when n % 50 = 0 then now() - interval '2 h' end, '{}', repeat('x', 600)::bytea from generate_series(${from}, ${through}) n`;
+  /** Returns the rows that the scans of the table and its indexes have read. */
+  const scanned = (node): number => {
+    const isOurs = (node["Index Name"] ?? node["Relation Name"])?.startsWith("archived_history");
+    const rows =
+      (node["Actual Rows"] + (node["Rows Removed by Filter"] ?? 0)) * node["Actual Loops"];
+    return (node.Plans ?? []).reduce((sum, child) => sum + scanned(child), isOurs ? rows : 0);
+  };
+  const reading = (rowsMax: number) =>
+    new ArchiveTable({
+      query: async (text: string, values?: unknown[]) => {
+        const [row] = await query(url, `explain (analyze, format json) ${text}`, values);
+        expect(scanned(row["QUERY PLAN"][0].Plan), text).toBeLessThan(rowsMax);
+        return [];
+      },
+    });
+  const runs = await query(
+    url,
+    `select md5(n::text) as "workflowId", 1 as "runNumber", '' as kept from generate_series(1, 2000) n`,
+  );
+  const stale = `truncate raftwork.archived_history; ${fill(2, 20)}; analyze; ${fill(21, 200_000)}`;
+  for (const statistics of [fill(1, 200_000), "analyze", "vacuum", stale]) {
+    await query(url, statistics);
+    const table = reading(10_000);
+    await table.read(runs.slice(1000).map((run) => ({ run, hash: [] })));
+    await table.markDeleted(runs, 1);
+    await table.list({ workflowId: "", runNumber: 0 });
+    await table.erase();
+    await reading(2 * 200_000).count();
+  }
+});
