@@ -5,6 +5,10 @@ const INTERPRETER = "src/graph/interpreter.ts";
 const SCHEDULE = "src/schedules/schedule-run.ts";
 const POSTGRES_LOG = "src/postgres/log.ts";
 const APP = "src/server/app.ts";
+const ARCHIVER = "src/postgres/archiver.ts";
+const ARCHIVE_TABLE = "src/postgres/archive-table.ts";
+
+const archiveTest = (name: string) => ({ file: "test/postgres/archive-safeguards", name });
 
 export const FEATURE_MUTANTS: readonly Mutant[] = [
   mutant("graphs: compensations not carried", "a long graph fails, and refunds only its last run", {
@@ -132,5 +136,65 @@ export const FEATURE_MUTANTS: readonly Mutant[] = [
       file: "test/scenarios/fork-refusals",
       name: "fork: the owed compensation of a continued run is not retried",
     },
+  }),
+  mutant("archive: stub before copy", "a crash loses a history", {
+    file: ARCHIVER,
+    original: "continue;\n      await this.#insert(batch, term);",
+    replacement: "continue;\n      void this.#insert(batch, term);",
+    test: archiveTest("a history outlives a leader that dies while its copy hangs"),
+  }),
+  mutant("archive: copy not confirmed", "a failover loses a history", {
+    file: ARCHIVER,
+    original: "if (server !== current)",
+    replacement: "if (false)",
+    test: archiveTest("a copy that a failover has lost is inserted again"),
+  }),
+  mutant("archive: apply forks a stub", "one fork stops every node", {
+    file: "src/machine/forks.ts",
+    original: " || source.stub !== undefined",
+    replacement: "",
+    test: archiveTest("a fork that follows its source's stub in the log is made after a recall"),
+  }),
+  mutant("archive: part not checked", "a changed history passes for the real one", {
+    file: "src/model/archive.ts",
+    original: " && hashOfPart(run, events).equals(hash)",
+    replacement: "",
+    test: archiveTest("a $damage history is an error, and its run can be deleted"),
+  }),
+  mutant("archive: stub not looked up again", "a reader gets an empty history", {
+    file: "src/workflow/calls/history-reader.ts",
+    original: "const archived = this.#archived(run);",
+    replacement: "const archived = run.stub && run;",
+    test: archiveTest("a reader that found a run before it was archived gets all events"),
+  }),
+  mutant("archive: mark ignores the index", "a deposed leader erases a newer run", {
+    file: ARCHIVE_TABLE,
+    original: "idx <= $4",
+    replacement: "0 <= $4",
+    test: archiveTest("the late mark of a deposed leader spares the next run with that id"),
+  }),
+  mutant("archive: copy ignores the term", "a deposed leader brings a deleted run back", {
+    file: ARCHIVE_TABLE,
+    original: "where term > $3",
+    replacement: "where 0 > $3",
+    test: archiveTest("the late copy of a deposed leader does not bring a deleted run back"),
+  }),
+  mutant("archive: erased at once", "a backup fails when a run expires", {
+    file: ARCHIVE_TABLE,
+    original: " - interval '1 hour'",
+    replacement: "",
+    test: archiveTest("the rows of a deleted run stay for an hour, and then go"),
+  }),
+  mutant("archive: no sweep", "a run stays for ever if its leader dies before the mark", {
+    file: "src/postgres/archive-sweep.ts",
+    original: "(await this.#table.count()) !== expected",
+    replacement: "false",
+    test: archiveTest("the next leader marks a run whose leader died after the deletion"),
+  }),
+  mutant("archive: stubs in a backup", "a restored run has no history", {
+    file: "src/runtime/backup.ts",
+    original: "archive ? withHistories(",
+    replacement: "false ? withHistories(",
+    test: archiveTest("a backup has the archived histories"),
   }),
 ];
