@@ -254,11 +254,14 @@ export function hasFailed(event: EventSummary): boolean {
   return type === "StepAttemptFailed" || (key !== "" && failure !== null);
 }
 
+type SourceHistory = { readonly start: RunStart; readonly events: readonly EventSummary[] };
+/** A plan reads its source several times, and each read of an archived history is a download. */
+const downloaded = new WeakMap<RunView, SourceHistory>();
+
 /** Reads the run's start and a summary of each event. */
-export async function readSourceHistory(
-  run: RunView,
-  reader: RunReader,
-): Promise<{ readonly start: RunStart; readonly events: readonly EventSummary[] }> {
+export async function readSourceHistory(run: RunView, reader: RunReader): Promise<SourceHistory> {
+  const known = downloaded.get(run);
+  if (known !== undefined) return known;
   const { workflowId, runNumber, historyLength } = run;
   const events: EventSummary[] = [];
   let start: RunStart | null = null;
@@ -282,5 +285,6 @@ export async function readSourceHistory(
     }
   }
   invariant(start !== null, () => `${workflowId} has a history that does not start with RunStart`);
+  if (run.stub !== undefined) downloaded.set(run, { start, events });
   return { start, events };
 }
