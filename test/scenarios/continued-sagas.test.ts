@@ -3,7 +3,7 @@ import { defineWorkflow } from "raftwork";
 import { expect, test as plainTest } from "vitest";
 import { OWN_COMMAND_LEVELS } from "../../src/model/commands/command-levels.ts";
 import { NodeCluster } from "../support/cluster.ts";
-import { describeModes, MODES, openIn } from "./modes.ts";
+import { describeModes, MODES, openIn, withArchive } from "./modes.ts";
 
 function booking({ refundFails = false } = {}) {
   const effects = new Set<string>();
@@ -25,7 +25,7 @@ function booking({ refundFails = false } = {}) {
   return { trip, effects };
 }
 
-describeModes(MODES, (mode, test) => {
+describeModes(withArchive(MODES), (mode, test) => {
   for (const refundFails of [false, true]) {
     test(`continueAsNew undoes an open saga first (its refund fails: ${refundFails})`, async () => {
       const { trip, effects } = booking({ refundFails });

@@ -2,7 +2,7 @@
 import { defineQueue, defineWorkflow } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import { describeModes, MODES, openIn } from "./modes.ts";
+import { describeModes, MODES, openIn, withArchive } from "./modes.ts";
 
 const NOT_FOUND = { code: "ERR_WORKFLOW_NOT_FOUND" };
 const NOT_ENDED = { code: "ERR_RUN_NOT_ENDED" };
@@ -64,7 +64,7 @@ function openShop() {
   return { state, order, workflows: [order, pay, laps] };
 }
 
-describeModes(MODES, (mode, test) => {
+describeModes(withArchive(MODES), (mode, test) => {
   test("deleting with children takes a child's fork under another id, but not the run's own", async () => {
     const boss = defineWorkflow({ name: "boss", version: 1 }, async (ctx) => {
       await ctx.runChild(laps, 1, { workflowId: `${ctx.workflowId}-laps` });

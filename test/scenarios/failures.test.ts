@@ -13,7 +13,7 @@ import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { errorOf } from "../support/promises.ts";
-import { describeModes, MODES, openIn, type ScenarioRuntime } from "./modes.ts";
+import { describeModes, MODES, openIn, type ScenarioRuntime, withArchive } from "./modes.ts";
 
 class Declined extends NonRetryableError {}
 
@@ -79,7 +79,7 @@ function lineOf({ workflowId, runNumber, status, error }: RunFailure): string {
   return `${workflowId} ${runNumber} ${status} ${error.code}`;
 }
 
-describeModes(MODES, (mode, test) => {
+describeModes(withArchive(MODES), (mode, test) => {
   test("a NonRetryableError ends the attempts of a step and of a node", async () => {
     const graph = defineGraph<object, { call: undefined }>({
       name: "graph",

@@ -2,7 +2,7 @@
 import { type ChildOptions, defineQueue, defineWorkflow, type WorkflowDefinition } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import { describeModes, MODES, openIn, type ScenarioRuntime } from "./modes.ts";
+import { describeModes, MODES, openIn, type ScenarioRuntime, withArchive } from "./modes.ts";
 
 /** Returns the payload of the signal "go" and the number of its parent. Cleaning up takes an hour. */
 const mail = defineWorkflow({ name: "mail", version: 1 }, async (ctx, to: string) => {
@@ -37,7 +37,7 @@ async function statusesOf(runtime: ScenarioRuntime, workflowName: string): Promi
   return runs.toSorted((one, other) => one.runNumber - other.runNumber).map(({ status }) => status);
 }
 
-describeModes(MODES, (mode, test) => {
+describeModes(withArchive(MODES), (mode, test) => {
   const closings = [
     { policy: "terminate", after: "0s", result: "ada sent 2", runs: ["terminated", "completed"] },
     { policy: "cancel", after: "0s", result: "ada sent 2", runs: ["cancelled", "completed"] },

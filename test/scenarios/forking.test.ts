@@ -2,11 +2,11 @@
 import { type AnyWorkflow, defineQueue, defineWorkflow, type WorkflowDefinition } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import { describeModes, eventsOf, MODES, openIn } from "./modes.ts";
+import { describeModes, eventsOf, MODES, openIn, withArchive } from "./modes.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } } as const;
 
-describeModes(MODES, (mode, test) => {
+describeModes(withArchive(MODES), (mode, test) => {
   test("fork: a fixed program resumes at the failed step", async () => {
     const keys: string[] = [];
     const order = (isMended: boolean): WorkflowDefinition<number, string> =>

@@ -2,7 +2,8 @@
  * The modes in which every scenario runs: M1 one node; M2 three nodes; M3 three nodes that replay a run after every event; M4 three
  * nodes whose leader is killed at a seeded random moment; M5 three nodes with the client on a follower. "M1 replay" is M1 with a
  * replay after every event. "client" is M5 with `raftwork/client` outside of the cluster, and "client SEED=n" is M4 with it.
- * "postgres" and "postgres SEED=n" are M5 and M4 with the log in PostgreSQL.
+ * "postgres" and "postgres SEED=n" are M5 and M4 with the log in PostgreSQL. "archive", "archive SEED=n" and "postgres archive" are
+ * "M1 replay", M4 and "postgres" with every history moved to the archive as soon as its run ends.
  */
 import type { AnyWorkflow } from "raftwork";
 import { TestRuntime, type TestRuntimeOptions } from "raftwork/testing";
@@ -12,6 +13,7 @@ import { ClientRuntime } from "../support/client-runtime.ts";
 import { type ClusterMode, ClusterRuntime } from "../support/cluster-runtime.ts";
 import { stopServer } from "../support/postgres-nodes.ts";
 import { IS_FULL, IS_SLOW } from "../support/suite.ts";
+import { openArchiving } from "./archiving.ts";
 import { EXCEPTIONS } from "./exceptions.ts";
 
 export type ModeName = "M1" | "M1 replay" | "M2" | "M3" | "M4" | "M5";
@@ -27,6 +29,7 @@ export interface Mode {
   readonly lateMs: number;
   /** True if calls come from outside, over HTTP. */
   readonly isRemote?: boolean;
+  readonly hasArchive?: boolean;
   /** If set, only the scenarios whose titles start with this run. */
   readonly only?: string;
 }
@@ -59,11 +62,17 @@ const POSTGRES: readonly Mode[] = [...THREE_NODES.slice(-1), ...KILLED.slice(0, 
   cluster: base.cluster && { ...base.cluster, log: "postgres" },
 }));
 
+const ARCHIVED: readonly Mode[] = [
+  { ...REPLAYED, mode: "archive" },
+  { ...KILLED[0], mode: KILLED[0].mode.replace("M4", "archive") },
+  { ...POSTGRES[0], mode: "postgres archive" },
+].map((base) => ({ ...base, hasArchive: true }));
+
 const INSIDE: readonly Mode[] = [REPLAYED, ONE_NODE, ...THREE_NODES, ...KILLED];
 
 /** The quick suite has the hardest mode of one node, the slow one also that of three, the full one all. */
 export const MODES: readonly Mode[] = IS_FULL
-  ? [...INSIDE, ...REMOTE, ...POSTGRES]
+  ? [...INSIDE, ...REMOTE, ...POSTGRES, ...ARCHIVED]
   : [REPLAYED, ...(IS_SLOW ? KILLED : [])];
 
 /** For scenarios about compensations or the replay on followers, which the slow suite runs in M1 to M5. */
@@ -76,6 +85,11 @@ export const CALL_MODES: readonly Mode[] =
 /** For the files that the slow suite runs on PostgreSQL too. */
 export function withPostgres(modes: readonly Mode[]): readonly Mode[] {
   return IS_SLOW && !IS_FULL ? [...modes, ...POSTGRES.slice(0, 1)] : modes;
+}
+
+/** For the files that the slow suite runs on one node with the archive too. */
+export function withArchive(modes: readonly Mode[]): readonly Mode[] {
+  return IS_SLOW && !IS_FULL ? [...modes, ...ARCHIVED.slice(0, 1)] : modes;
 }
 
 /** Lets the quick suite run the scenarios whose titles start with `only` on three nodes too, with a killed leader. */
@@ -120,13 +134,16 @@ export type ScenarioRuntime = Pick<
   AsyncDisposable;
 
 export function openIn(
-  { replay, cluster, isRemote }: Mode,
+  { replay, cluster, isRemote, hasArchive }: Mode,
   workflows: readonly AnyWorkflow[],
   options: TestRuntimeOptions = {},
 ): Promise<ScenarioRuntime> {
-  if (cluster === null) return TestRuntime.open({ ...options, workflows, replay });
-  if (isRemote === true) return ClientRuntime.open(cluster, { ...options, workflows });
-  return ClusterRuntime.openIn(cluster, { ...options, workflows });
+  const open = (): Promise<ScenarioRuntime> => {
+    if (cluster === null) return TestRuntime.open({ ...options, workflows, replay });
+    if (isRemote === true) return ClientRuntime.open(cluster, { ...options, workflows });
+    return ClusterRuntime.openIn({ ...cluster, hasArchive }, { ...options, workflows });
+  };
+  return hasArchive ? openArchiving(open, { hasOwn: cluster?.log === "postgres" }) : open();
 }
 
 /** Returns the number of attempts of a step: its executions, and those lost with a killed leader. */

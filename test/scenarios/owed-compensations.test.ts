@@ -1,7 +1,7 @@
 /** Goal: a compensation stays owed until it succeeds or is dismissed. Method: one node and three, in every mode; the steps record their effects. */
 import { defineWorkflow, type WorkflowClient } from "raftwork";
 import { expect } from "vitest";
-import { describeModes, MODES, openIn } from "./modes.ts";
+import { describeModes, MODES, openIn, withArchive } from "./modes.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } };
 const REFUND = "pay#0/undo#0/step:charge#0";
@@ -46,7 +46,7 @@ async function attention(client: WorkflowClient): Promise<string[]> {
   return (await Promise.all(texts)).toSorted();
 }
 
-describeModes(MODES, (mode, test) => {
+describeModes(withArchive(MODES), (mode, test) => {
   async function open(end: End, broken = ["refund"]) {
     const { state, order } = openShop();
     state.broken = new Set(broken);

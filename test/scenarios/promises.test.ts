@@ -5,7 +5,14 @@
 import { defineWorkflow, query, type WorkflowContext } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import { describeModes, eventsOf, MODES, openIn, type ScenarioRuntime } from "./modes.ts";
+import {
+  describeModes,
+  eventsOf,
+  MODES,
+  openIn,
+  type ScenarioRuntime,
+  withArchive,
+} from "./modes.ts";
 
 type Ids = Record<string, string>;
 
@@ -42,7 +49,7 @@ async function idOf(
   return ids[name] ?? "";
 }
 
-describeModes(MODES, (mode, test) => {
+describeModes(withArchive(MODES), (mode, test) => {
   test("any caller with the id can resolve a promise; the first settlement wins", async () => {
     await using runtime = await openIn(mode, [waiting]);
     const run = await runtime.startWorkflow(waiting, undefined, { workflowId: "a" });

@@ -2,7 +2,7 @@
 import { defineWorkflow, query, RaftworkError } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import { describeModes, eventsOf, MODES, openIn } from "./modes.ts";
+import { describeModes, eventsOf, MODES, openIn, withArchive } from "./modes.ts";
 
 const counter = defineWorkflow(
   {
@@ -22,7 +22,7 @@ const counter = defineWorkflow(
   },
 );
 
-describeModes(MODES, (mode, test) => {
+describeModes(withArchive(MODES), (mode, test) => {
   test("a query sees everything acknowledged before it, and writes nothing", async () => {
     await using runtime = await openIn(mode, [counter]);
     const run = await runtime.startWorkflow(counter);

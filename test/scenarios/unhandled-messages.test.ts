@@ -2,7 +2,7 @@
 import { defineWorkflow, type WorkflowContext } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import { describeModes, MODES, openIn, type ScenarioRuntime } from "./modes.ts";
+import { describeModes, MODES, openIn, type ScenarioRuntime, withArchive } from "./modes.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } };
 
@@ -40,7 +40,7 @@ function openBank() {
   return { account, sender, broken, booked: () => [...keys.values()] };
 }
 
-describeModes(MODES, (mode, test) => {
+describeModes(withArchive(MODES), (mode, test) => {
   for (const end of ["terminate", "cancel", "runTimeout", "failure"] as const) {
     test(`after ${end}, a message is accepted again unless its step had started`, async () => {
       const { account, sender, broken, booked } = openBank();

@@ -25,6 +25,8 @@ export interface ClusterMode {
   readonly kills: boolean;
   /** @defaultValue the embedded log */
   readonly log?: "postgres";
+  /** Sets the option `archive` of a log in PostgreSQL. */
+  readonly hasArchive?: boolean | undefined;
 }
 
 export type ClusterRuntimeOptions = Omit<TestRuntimeOptions, "seed" | "callTimeout">;
@@ -61,7 +63,9 @@ export class ClusterRuntime extends TestCluster {
       { ...options, logger, seed: mode.seed, replay: mode.replay },
       {
         hidesSeed: true,
-        nodes: mode.log && ((shared, pump) => new PostgresNodes(shared, pump)),
+        nodes:
+          mode.log &&
+          ((shared, pump) => new PostgresNodes({ ...shared, archive: mode.hasArchive }, pump)),
         entryNode: () => this.#entryNode(),
         nodeOptions: (nodeId, input) => this.#observed(nodeId, input),
       },

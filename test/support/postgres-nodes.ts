@@ -25,7 +25,8 @@ import type { Scheduler } from "../../src/util/scheduler.ts";
 import { Registry } from "../../src/workflow/execution/registry.ts";
 import { PostgresServer } from "./postgres.ts";
 
-const SETTINGS = { leaseMs: 1000, snapshotAfterBytes: 1024 };
+/** The host passes `delayMs` on to its archiver. */
+const SETTINGS = { leaseMs: 1000, snapshotAfterBytes: 1024, delayMs: 0 };
 const DEFAULT_SETTINGS = { leaseMs: 2000, snapshotAfterBytes: 32 * 1024 * 1024 };
 /** Virtual time that a statement, a result or a notification travels, in ms. */
 const LATENCY_MS = 0.1;
@@ -70,6 +71,8 @@ function holdWhileCompressing(pump: TestPump): void {
 interface PostgresNodesOptions extends MemoryNodesOptions {
   /** If true, the lease, snapshots, trimming and the placement of steps are as in a runtime with default options. */
   readonly hasDefaults?: boolean;
+  /** The option of `postgresLog`. */
+  readonly archive?: boolean | undefined;
 }
 
 /** A node's statement that has arrived at the database. */
@@ -89,6 +92,7 @@ export class PostgresNodes extends MemoryNodes {
   readonly #scheduler: Scheduler;
   readonly #pump: TestPump;
   readonly #hasDefaults: boolean;
+  readonly #archive: boolean | undefined;
   /** The database's clock, and the virtual time at which it was set. */
   #clock = { ms: 0, setAt: -Infinity };
   #last: Promise<unknown> = Promise.resolve();
@@ -98,6 +102,7 @@ export class PostgresNodes extends MemoryNodes {
     this.#scheduler = options.scheduler;
     this.#pump = pump;
     this.#hasDefaults = options.hasDefaults ?? false;
+    this.#archive = options.archive;
     holdWhileCompressing(pump);
   }
 
@@ -164,7 +169,7 @@ export class PostgresNodes extends MemoryNodes {
       ? options.execution
       : { ...options.execution, stepPlacement: "others" as const };
     const core = await NodeCore.open({ ...options, registry, execution }, (dependencies) =>
-      PostgresHost.open({ ...options, ...dependencies, ...own }),
+      PostgresHost.open({ archive: this.#archive, ...options, ...dependencies, ...own }),
     );
     return { core, runtime: runtimeOn(core, { ...options, registry }) };
   }
@@ -235,7 +240,8 @@ export class PostgresNodes extends MemoryNodes {
     }
     const statement = text
       .replaceAll("raftwork.", `${this.#schema}.`)
-      .replaceAll("now()", NOW)
+      // The hour until a deleted history is erased includes the time that the clock skips.
+      .replaceAll("now()", text.includes("deleted_at") ? "clock_timestamp()" : NOW)
       .replaceAll("clock_timestamp()", `to_timestamp(${this.#scheduler.wallMs() / 1000})`);
     return (await client.query(statement, [...values])).rows;
   }
