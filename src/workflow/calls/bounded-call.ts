@@ -12,6 +12,8 @@ export interface BoundedCall<T> {
   readonly isOver: boolean;
   resolve(answer: T): void;
   reject(error: unknown): void;
+  /** Replaces a shorter timeout with one that starts now. */
+  extend(timeoutMs: number): void;
 }
 
 /** Callbacks to the code that serves a call. */
@@ -86,9 +88,16 @@ class Call<T> implements BoundedCall<T> {
     }
     this.#handler = handler;
     if (timeoutMs !== undefined) {
-      this.#timer = scheduler.setTimeout(this.#onTimeout.bind(this), timeoutMs);
+      this.#timer ??= scheduler.setTimeout(this.#onTimeout.bind(this), timeoutMs);
     }
     if (abortSignal !== undefined) this.#listen(abortSignal);
+  }
+
+  extend(timeoutMs: number): void {
+    if (this.#isOver || (this.#bounds.timeoutMs ?? Infinity) >= timeoutMs) return;
+    const { scheduler } = this.#dependencies;
+    if (this.#timer !== null) scheduler.clearTimeout(this.#timer);
+    this.#timer = scheduler.setTimeout(this.#onTimeout.bind(this), timeoutMs);
   }
 
   #onTimeout(): void {

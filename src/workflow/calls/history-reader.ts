@@ -29,6 +29,11 @@ import { readRow, readValue } from "../../model/state/state-rows.ts";
 import { invariant } from "../../util/assert.ts";
 import type { ApplyLoop } from "../apply/apply-loop.ts";
 
+/** Number of histories that one call reads at a time. Concurrent reads of the archive share a round trip to the database. */
+export const HISTORIES_AT_ONCE = 16;
+/** Least time that a wait gets to fetch an archived result, in ms. Otherwise a poll would always find the run "still running". */
+export const FETCH_MS_MIN = 2000;
+
 /** Limits of a read. It ends with the event that reaches `bytes`, or with a part of an archived history. */
 interface PageLimits {
   readonly limit: number;
@@ -109,7 +114,7 @@ export class HistoryReader {
       yield unpackHistory(await this.archive.read(part))
         .slice(first - part.fromSeq, end - part.fromSeq)
         .map((record, offset) => decodeRunEvent(first + offset, record, at));
-      if (limits !== undefined) return;
+      if (limits !== undefined) break;
     }
   }
 

@@ -39,6 +39,7 @@ import { ChurnMap } from "../../util/churn-map.ts";
 import { updateRequestId } from "../execution/context/send-ids.ts";
 import type { BoundedCall } from "./bounded-call.ts";
 import type { CallContext } from "./call-context.ts";
+import { FETCH_MS_MIN } from "./history-reader.ts";
 import type { Forwarded } from "./leader-link.ts";
 import { subscribe } from "./run-waits.ts";
 
@@ -129,6 +130,7 @@ export class UpdateCalls {
       };
       applyLoop.caughtUp().then(again, again).catch(call.reject.bind(call));
     } else if (answerSeq !== undefined) {
+      if (run?.stub !== undefined) call.extend(FETCH_MS_MIN);
       this.#read({ workflowId, runNumber }, answerSeq).then(
         call.resolve.bind(call),
         call.reject.bind(call),
