@@ -9,6 +9,7 @@
  * restarted child and not its predecessor that is still cleaning up, and the fork's end closes all its children.
  */
 
+import { HistoryMissingError } from "../../errors/index.ts";
 import { hasUnadopted, isResumeCancelled, isUnadopted } from "../../machine/adoption.ts";
 import { cancelledWith } from "../../machine/children.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
@@ -124,11 +125,18 @@ export class ChildAdoptions {
     const resumed = await this.#options.childFork(workflowId, afterFailure).then(
       (fork) => ({ resume: { fork } }),
       (error: unknown) => {
+        if (error instanceof HistoryMissingError) return null;
         logger.warn({ workflowId, err: error }, "the fork of its parent cannot resume this child");
         return { resume: undefined, restart: null };
       },
     );
-    if (this.#owner.term === term) this.#propose(slot, { ...command, ...resumed });
+    if (this.#owner.term !== term) return;
+    if (resumed !== null) return this.#propose(slot, { ...command, ...resumed });
+    // An operator may restore the child's history. Until then, each recall logs the error and pauses.
+    const child = this.#owner.sends.targetRun({ workflowId, runNumber: null });
+    if (child !== undefined) await this.#options.recall(child);
+    const isActive = this.#options.runs.activeRun(slot.run.workflowId) === slot.run;
+    if (isActive && this.#owner.term === term) void this.#resume(slot, command, afterFailure);
   }
 
   /**
