@@ -4,7 +4,7 @@ import { hash } from "node:crypto";
 import type { HistoryEvent } from "../../api/description.ts";
 import { type EncodedEvent, encodedEvent, originalOf } from "../../api/history-view.ts";
 import type { RunTarget } from "../../api/service.ts";
-import { WorkflowNotFoundError } from "../../errors/index.ts";
+import { HistoryMissingError, WorkflowNotFoundError } from "../../errors/index.ts";
 import type { GraphSchema } from "../../graph/given-input.ts";
 import type { HistoryAnswer, HistoryEventAnswer, RunRow, ShapePiece } from "../../http/answers.ts";
 import {
@@ -167,8 +167,9 @@ export class RunShapes {
     this.#node = node;
   }
 
-  /** Returns the shape of a run. */
-  async of(row: RunRow): Promise<readonly ShapePiece[]> {
+  /** Returns the shape of a run. A local read must work without the database, so it gets none for an archived run. */
+  async of(row: RunRow, { consistency, core }: ServedNode): Promise<readonly ShapePiece[]> {
+    if (consistency === "local" && core.group.reader.history.stubOf(row)) return [];
     if (row.historyBytes < CACHED_FROM_BYTES) return piecesOf(await this.#read(row, undefined));
     // The key includes the start time, because run numbers restart when all runs of an id have been removed.
     const key = `${row.startedAt} ${row.runNumber} ${row.workflowId}`;
@@ -196,8 +197,9 @@ export class RunShapes {
         for (const event of events) attempts.push(...attemptIn(event), ...childIn(event, attempts));
       }
     } catch (error) {
-      // The run has been removed since it was listed, which must not fail the list.
-      if (!(error instanceof WorkflowNotFoundError)) throw error;
+      // The run has been removed since it was listed, or has lost its history. Neither must fail the list.
+      if (!(error instanceof WorkflowNotFoundError || error instanceof HistoryMissingError))
+        throw error;
     }
     return attempts;
   }

@@ -212,7 +212,7 @@ async function withShapes(
   if (!query.shape) return children;
   const all: ChildAnswer[] = [];
   for (const child of children) {
-    all.push({ ...child, shape: await figures.shapes.of(child) });
+    all.push({ ...child, shape: await figures.shapes.of(child, node) });
     await node.pause();
   }
   return all;

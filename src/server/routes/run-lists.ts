@@ -108,7 +108,7 @@ async function withShapes(
 ): Promise<RunRow[]> {
   const withShape = async (row: RunRow): Promise<RunRow> => ({
     ...row,
-    shape: await shapes.of(row),
+    shape: await shapes.of(row, node),
   });
   const all: RunRow[] = [];
   for (let at = 0; at < rows.length; at += SHAPES_AT_ONCE) {

@@ -2,6 +2,7 @@
 
 import { listRequest } from "../../api/list-request.ts";
 import type { ReadBounds } from "../../api/service.ts";
+import { HistoryMissingError } from "../../errors/index.ts";
 import type { FiguresAnswer, StepFigures } from "../../http/answers.ts";
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { RunEvent } from "../../model/history-event.ts";
@@ -153,10 +154,16 @@ class EarlierRuns {
       if (found === null || closedAt === null || this.#seen.hasCounted(run, closedAt)) continue;
       const attempts: StepAttempt[] = [];
       let readBytes = 0;
-      const end = Math.min(found.historyLength, EVENTS_MAX);
-      for await (const events of this.#node.events(run, 0, end)) {
-        attempts.push(...events.flatMap((event) => attemptOf(event) ?? []));
-        readBytes = events.at(-1)?.historyBytes ?? readBytes;
+      // A local read must work without the database.
+      const isSkipped = bounds.isLocal === true && reader.history.stubOf(run) !== undefined;
+      const end = isSkipped ? 0 : Math.min(found.historyLength, EVENTS_MAX);
+      try {
+        for await (const events of this.#node.events(run, 0, end)) {
+          attempts.push(...events.flatMap((event) => attemptOf(event) ?? []));
+          readBytes = events.at(-1)?.historyBytes ?? readBytes;
+        }
+      } catch (error) {
+        if (!(error instanceof HistoryMissingError)) throw error;
       }
       bytes += readBytes;
       this.#figures.runEnded({ ...found, closedAt, waitMs: reader.waitMs(run, closedAt) });
