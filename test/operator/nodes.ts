@@ -28,7 +28,7 @@ export interface Deployment {
   readonly level?: number | undefined;
 }
 
-const BUGS = /^(Invariant|MalformedBytes|CommandRefused|StorageCorrupted)Error$/;
+const BUGS = /^(Invariant|MalformedBytes|CommandRefused|StorageCorrupted|HistoryMissing)Error$/;
 /** More callbacks than this for one wait are a hot loop. */
 const CALLBACKS_MAX = 2_000_000;
 

@@ -4,6 +4,7 @@
  */
 import * as current from "../../src/index.ts";
 import { HISTORY_LIMITS } from "../../src/model/base/limits.ts";
+import { MemoryArchive, observeGroups } from "../support/memory-archive.ts";
 import { ACTIONS, type ActionType, Application, drawScript, type Script } from "./application.ts";
 import { CALLS } from "./calls.ts";
 import { Choices } from "./choices.ts";
@@ -175,10 +176,20 @@ export async function expireAll(nodes: Nodes): Promise<void> {
   }
 }
 
-/** Runs one seed. Every fiftieth has three nodes, and every tenth a restore. */
+/**
+ * Runs one seed. Every fiftieth has three nodes, and every tenth a restore. Above 1000, which leaves out the seeds that catch planted
+ * bugs, every third has an archive.
+ */
 export async function operate(seed: number, trace?: OperatorOptions["trace"]): Promise<void> {
+  const archive = seed > 1000 && seed % 3 === 0 ? new MemoryArchive() : null;
+  if (archive !== null) archive.roundTripMs = seed % 4;
+  using _ = archive && observeGroups(archive.attach);
   using operator = new Operator(seed, { members: seed % 50 === 0 ? 3 : undefined, trace });
   await operator.deploy();
   await operator.work({ restores: seed % 10 === 9 });
   await expireAll(operator.nodes);
+  if (archive === null) return;
+  await operator.nodes.sleep(2 * 3_600_000);
+  const left = [...archive.store.runs.keys()];
+  if (left.length > 0) throw new Error("rows are left in the archive", { cause: left });
 }

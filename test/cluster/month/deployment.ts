@@ -10,7 +10,7 @@ import { PostgresNodes } from "../../support/postgres-nodes.ts";
 import { type LogLine, recordingLogger } from "../../support/recording-logger.ts";
 import { NODES } from "../open.ts";
 
-export type Form = "one node" | "three nodes" | "PostgreSQL";
+export type Form = "one node" | "three nodes" | "PostgreSQL" | "archive";
 
 /** Sizes by kind of row, or by table. */
 export type Sizes = Record<string, { rows: number; bytes: number }>;
@@ -29,6 +29,8 @@ const NODES_OF: Record<Form, ClusterHooks["nodes"]> = {
   "one node": (shared) => new StandaloneNode(shared),
   "three nodes": (shared) => new MemoryNodes(shared),
   PostgreSQL: (shared, pump) => new PostgresNodes({ ...shared, hasDefaults: true }, pump),
+  archive: (shared, pump) =>
+    new PostgresNodes({ ...shared, hasDefaults: true, archive: true }, pump),
 };
 
 export class Deployment extends TestCluster {
@@ -78,6 +80,11 @@ export class Deployment extends TestCluster {
   async tableSizes(): Promise<Sizes> {
     const { nodes } = this.cluster;
     return nodes instanceof PostgresNodes ? nodes.tableSizes() : {};
+  }
+
+  /** Runs a statement in PostgreSQL. */
+  query(text: string): Promise<unknown[]> {
+    return (this.cluster.nodes as PostgresNodes).query(text);
   }
 
   /** Returns the numbers of each node's journal files. */

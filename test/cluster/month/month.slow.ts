@@ -23,3 +23,9 @@ fullTest(
   () => liveMonth("PostgreSQL", seed),
   TIMEOUT_MS,
 );
+
+fullTest(
+  `nodes with the archive work for a month, and it levels off and ends empty (SEED=${seed})`,
+  () => liveMonth("archive", seed),
+  TIMEOUT_MS,
+);

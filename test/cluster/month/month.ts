@@ -4,6 +4,7 @@
  */
 import { expect } from "vitest";
 import type { RunSummary } from "../../../src/index.ts";
+import { archivedRuns } from "../../../src/machine/archive.ts";
 import { StatePrint } from "../../simulation/host/state-digest.ts";
 import { IS_FULL, range } from "../../support/suite.ts";
 import { ACCOUNTS, Days } from "./days.ts";
@@ -40,6 +41,7 @@ class Month {
   readonly at: Deployment;
   readonly #shop = defineShop();
   readonly #days: Days;
+  readonly #hasArchive: boolean;
   /** Every run that an evening's list has had, as last seen. */
   readonly #seen = new Map<string, RunSummary>();
   /** The sizes on each evening, by day. */
@@ -48,6 +50,7 @@ class Month {
   constructor(form: Form, seed: number) {
     this.at = new Deployment(form, seed, Object.values(this.#shop.workflows));
     this.#days = new Days(this.at, this.#shop, seed);
+    this.#hasArchive = form === "archive";
   }
 
   async live(): Promise<void> {
@@ -63,9 +66,11 @@ class Month {
     at.runsMax = LOWERED_RUNS_MAX;
     for (const nodeId of at.nodeIds) await at.restart(nodeId).then(() => at.settled());
     for (const day of range(3, 29)) await this.#workday(day);
-    expect(this.#sizes[31].state["history"].bytes).toBeLessThan(
-      this.#sizes[28].state["history"].bytes / 4,
-    );
+    const histories = (day: number) => {
+      const { state, tables } = this.#sizes[day];
+      return this.#hasArchive ? tables["archived_history"] : state["history"];
+    };
+    expect(histories(31).bytes).toBeLessThan(histories(28).bytes / 4);
     expect(sum([...services.payments.values()]), "earnings").toBe(this.#days.cents);
     expect(services.reports.size, "reports").toBe(31 * REPORTS_PER_DAY - 1);
 
@@ -79,6 +84,9 @@ class Month {
       rows.map(({ key }) => key).filter((key) => !PERMANENT_KEY.test(key)),
       "rows left over",
     ).toEqual([]);
+    if (!this.#hasArchive) return;
+    await at.sleep("2h");
+    expect((await at.tableSizes())["archived_history"]).toEqual({ rows: 0, bytes: 0 });
   }
 
   /** Compares the fourth week with the third. The margins allow for crashes; the end of the test finds even a single leaked row. */
@@ -112,6 +120,8 @@ class Month {
   async #evening(day: number): Promise<void> {
     const { at } = this;
     await at.sleep(START_MS + day * DAY_MS - BEFORE_MIDNIGHT_MS - at.now());
+    // Time jumps over the archiver's delays, so what has ended or expired with the last jump needs a few more.
+    if (this.#hasArchive) await at.sleep("5m");
     expect(at.stops).toEqual([]);
     const errors = at.lines
       .splice(0)
@@ -134,6 +144,19 @@ class Month {
     this.#sizes[day] = { state, tables: await at.tableSizes() };
   }
 
+  /** Checks that every ended run has a stub, and that the view has just those runs. */
+  async #expectArchived(day: number, listed: readonly RunSummary[]): Promise<void> {
+    const { machine, overlay } = this.at.cluster.entry.group.reader.state;
+    expect(archivedRuns(overlay), `stubs on day ${day}`).toBe(machine.endedRuns);
+    const view = await this.at.query(
+      'select workflow_id as "workflowId", run_number as "runNumber" from raftwork.ended_runs',
+    );
+    const ended = listed.filter(({ closedAt }) => closedAt !== null);
+    expect((view as RunSummary[]).map(nameOf).toSorted(), `the view on day ${day}`).toEqual(
+      ended.map(nameOf).toSorted(),
+    );
+  }
+
   /** Checks that exactly those runs are listed that are open, or within both limits of retention. */
   async #expectRetained(day: number): Promise<void> {
     const { at } = this;
@@ -144,6 +167,7 @@ class Month {
       cursor = page.nextCursor;
     }
     for (const run of listed) this.#seen.set(nameOf(run), run);
+    if (this.#hasArchive) await this.#expectArchived(day, listed);
     const jobs = listed.filter(({ workflowName }) => workflowName === "reprice");
     if (at.runsMax === undefined) expect(jobs.length, "this week's batch").toBe(300);
     const names = new Set(listed.map(nameOf));
