@@ -8,6 +8,7 @@ import { identityOf, type PartRef, type PartSource } from "../model/archive.ts";
 import { SCHEDULE_WORKFLOW } from "../model/base/names.ts";
 import type { RunName } from "../model/state/state-keys.ts";
 import type { Logger } from "../util/logger.ts";
+import { BINARY } from "./connection.ts";
 import { type Database, DURABLY } from "./database.ts";
 import { EXISTS, NO_TABLE, unless } from "./tables.ts";
 
@@ -16,7 +17,7 @@ const LATER = "first_seq > 0 and deleted_at is null";
 
 /** The statements that create the archive, in which `raftwork.` stands for the schema. */
 export const ARCHIVE_TABLES: string = `-- The option archive. There is no row until a node sets it.
-create table raftwork.archive (
+create table raftwork.archive_setting (
   one boolean constraint raftwork_archive_v1 primary key default true check (one),
   is_on boolean not null
 );
@@ -50,15 +51,17 @@ create view raftwork.ended_runs as
 const PAGE_ROWS = 1000;
 const DENIED = "42501";
 
-/** Returns no row if the tables are missing, or `archive` is the application's own table. Needs no privilege, nor does a table's size. */
+/** Returns no row if the tables are missing, or `archive_setting` is the application's own table. Needs no privilege, nor does a table's size. */
 const PROBE = `select pg_relation_size(conrelid) > 0 as used, (select string_agg(privilege || ' on ' || name::text, ', ')
     from unnest(array[conrelid::regclass, to_regclass('raftwork.archived_history')]) name, unnest(array['select', 'insert', 'update', 'delete']) privilege
     where not has_table_privilege(name, privilege)) as missing
-  from pg_constraint where conrelid = to_regclass('raftwork.archive') and conname = 'raftwork_archive_v1'`;
+  from pg_constraint where conrelid = to_regclass('raftwork.archive_setting') and conname = 'raftwork_archive_v1'`;
 /** Workflow ids and attributes are stored as text, and may have any character. */
 const NARROW_ENCODING = `select name from current_setting('server_encoding') name where name not in ('UTF8', 'SQL_ASCII')`;
-const TURN_ON = `insert into raftwork.archive values (true, true) on conflict (one) do update set is_on = true returning ${DURABLY}`;
-const TURN_OFF = `update raftwork.archive set is_on = false returning ${DURABLY}`;
+/** Several times as fast as the default. Servers before version 14 lack it, and so do some builds. */
+const USE_LZ4 = "alter table raftwork.archived_history alter events set compression lz4";
+const TURN_ON = `insert into raftwork.archive_setting values (true, true) on conflict (one) do update set is_on = true returning ${DURABLY}`;
+const TURN_OFF = `update raftwork.archive_setting set is_on = false returning ${DURABLY}`;
 /** Changes with every restart and failover. */
 const SERVER = "extract(epoch from pg_postmaster_start_time())::text as server";
 /** The events of all parts are one parameter, because `pg` sends a buffer as it is, but an array of them in hex. */
@@ -135,8 +138,11 @@ export class ArchiveTable implements PartSource {
       }
       if (!(await this.#exists(isOn)))
         mismatch(
-          "the names archive, archived_history and ended_runs, but one is taken in this schema",
+          "the names archive_setting, archived_history and ended_runs, but one is taken in this schema",
         );
+      await this.#query(USE_LZ4).catch((err: unknown) =>
+        logger.debug({ err }, "the archive uses the default compression"),
+      );
     }
     await this.#query(TURN_ON);
   }
@@ -144,7 +150,8 @@ export class ArchiveTable implements PartSource {
   /** Returns the stored option; undefined if it has never been on. */
   async isOn(): Promise<boolean | undefined> {
     if (!(await this.#exists())) return undefined;
-    return (await this.#query<{ is_on: boolean }>("select is_on from raftwork.archive"))[0]?.is_on;
+    return (await this.#query<{ is_on: boolean }>("select is_on from raftwork.archive_setting"))[0]
+      ?.is_on;
   }
 
   /** Stores parts durably, unless `term` has ended, so that their stubs cannot be appended either. Resolves with the server. */
@@ -176,11 +183,10 @@ export class ArchiveTable implements PartSource {
   }
 
   async read(parts: readonly PartRef[]): Promise<(Uint8Array | undefined)[]> {
-    const values = [
-      ...columnsOf(parts.map(({ run }) => run)),
-      parts.map(({ hash }) => Buffer.from(hash)),
-    ];
-    const rows = await unless([NO_TABLE], this.#query<{ events: Buffer | null }>(READ, values));
+    const values = [...columnsOf(parts.map(({ run }) => run)), parts.map(({ hash }) => hash)];
+    const read = () =>
+      this.#database.readBinary<{ events: Buffer | null }>(READ, values, { events: BINARY.bytea });
+    const rows = await unless([NO_TABLE], this.#inOrder(read));
     return parts.map((_, at) => rows?.[at]?.events ?? undefined);
   }
 
@@ -214,7 +220,11 @@ export class ArchiveTable implements PartSource {
   }
 
   #query<Row>(text: string, values?: unknown[]): Promise<Row[]> {
-    const rows = this.#last.then(() => this.#database.query<Row>(text, values));
+    return this.#inOrder(() => this.#database.query<Row>(text, values));
+  }
+
+  #inOrder<Row>(statement: () => Promise<Row[]>): Promise<Row[]> {
+    const rows = this.#last.then(statement);
     // The caller gets the rows or the error.
     this.#last = rows.then(
       () => null,
@@ -224,7 +234,7 @@ export class ArchiveTable implements PartSource {
   }
 }
 
-function columnsOf(runs: readonly RunName[]): unknown[] {
+function columnsOf(runs: readonly RunName[]): [string[], number[]] {
   return [runs.map(({ workflowId }) => workflowId), runs.map(({ runNumber }) => runNumber)];
 }
 

@@ -57,6 +57,8 @@ const BATCH = { runs: 500, events: 10_000, bytes: 2 * 1024 * 1024 };
 const RECALLED_MS = 30_000;
 /** Pause after a recall has failed, in ms, because its caller tries again. */
 const FAILED_RECALL_MS = 5000;
+/** Longest pause between two pages of the search, in ms. */
+const SEARCH_PAUSE_MS_MAX = 500;
 const RUNS = below("run/");
 
 /** The archive of one node. It has no timer: its owner calls `wake` regularly. */
@@ -196,7 +198,8 @@ export class Archiver implements Archive {
 
   /** Moves a batch of the runs that are due, and those of the next page of the search. Resolves with true if more are due. */
   async #moveNext(term: Term): Promise<boolean> {
-    const now = this.#options.scheduler.now();
+    const { scheduler } = this.#options;
+    const now = scheduler.now();
     let isFull = false;
     for (const queue of [term.ended, term.recalled]) {
       const keys: string[] = [];
@@ -206,7 +209,14 @@ export class Archiver implements Archive {
       for (const key of keys) if ((queue.get(key) ?? 0) <= now) queue.delete(key);
       isFull ||= keys.length === BATCH.runs;
     }
-    if (term.searchBelow !== null && this.#leads(term)) await this.#search(term.searchBelow, term);
+    if (term.searchBelow !== null && this.#leads(term)) {
+      const from = scheduler.now();
+      await this.#search(term.searchBelow, term);
+      // While the application is busy, old histories get half of the time.
+      const pauseMs = Math.min(scheduler.now() - from, SEARCH_PAUSE_MS_MAX);
+      if (term.searchBelow !== null && term.ended.size > 0)
+        await pause(scheduler, { pauseMs, abortSignal: this.#closing.signal });
+    }
     return isFull || term.searchBelow !== null;
   }
 

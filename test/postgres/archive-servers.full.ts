@@ -102,7 +102,7 @@ describe("databases", () => {
     await expectToWork(url);
   });
 
-  test.each(["archive", "archived_history", "ended_runs"])(
+  test.each(["archive_setting", "archived_history", "ended_runs"])(
     "the application's own table %s is left alone",
     async (name) => {
       const url = await server.createDatabase();
