@@ -35,6 +35,7 @@ interface Cluster {
 
 const LOG_BYTES =
   "select sum(length(bytes)) from raftwork.log where idx > (select snapshot_idx from raftwork.cluster)";
+const SNAPSHOT_INDEX = "select snapshot_idx from raftwork.cluster";
 const MOVED = "select count(*) from raftwork.ended_runs";
 
 /** Measures everything, or with the part "start" only a start with the archive. */
@@ -90,6 +91,15 @@ async function compare(
   const before = await measureStart(released, "start");
   await copy(released, archive);
   await migrate(archive, runs);
+  // That load has added runs, so the start is measured on another copy.
+  await archive.sql(`drop schema ${archive.schema} cascade`);
+  await copy(released, archive);
+  {
+    const oldIndex = await archive.sql(SNAPSHOT_INDEX);
+    await using node = archive.open();
+    await node.started;
+    while ((await archive.sql(SNAPSHOT_INDEX)) === oldIndex) await delay(POLL_MS);
+  }
   const after = await measureStart(archive, "start");
   archive.add("start_processor_by_released", after.processorSeconds / before.processorSeconds, "x");
   archive.add("start_bytes_by_released", after.bytes / before.bytes, "x");
@@ -112,7 +122,7 @@ async function fill(cluster: Cluster, runs: number, hasArchive: boolean): Promis
 async function freshSnapshot({ sql }: Cluster, node: NodeProcess): Promise<void> {
   await node.deleteRun();
   const index = await sql("select max(idx) from raftwork.log");
-  while ((await sql("select snapshot_idx from raftwork.cluster")) < index) {
+  while ((await sql(SNAPSHOT_INDEX)) < index) {
     await sql(`update raftwork.cluster set snapshot_at = now() - interval '2 hours', holder = 0, until = now() - interval '1 minute'
       where snapshot_idx < ${index} and snapshot_at > now() - interval '1 hour'`);
     await delay(POLL_MS);
@@ -136,10 +146,7 @@ async function copy({ schema: from }: Cluster, { schema, sql }: Cluster): Promis
 /** Turns the archive on, under moderate load while old histories remain, and waits for the snapshot that follows. */
 async function migrate(cluster: Cluster, runs: number): Promise<void> {
   const { sql, add } = cluster;
-  const [oldIndex, oldTime] = [
-    await sql("select snapshot_idx from raftwork.cluster"),
-    Date.now() / 1000,
-  ];
+  const [oldIndex, oldTime] = [await sql(SNAPSHOT_INDEX), Date.now() / 1000];
   await using node = cluster.open();
   await node.started;
   const from = performance.now();
@@ -153,15 +160,10 @@ async function migrate(cluster: Cluster, runs: number): Promise<void> {
     load.isOn = false;
   };
   await Promise.all([work(), watch()]);
-  const total = runs + load.runs;
   add("migration_steps", (1000 * STEPS * load.runs) / (performance.now() - from), "steps/s");
-  while ((await sql("select snapshot_idx from raftwork.cluster")) === oldIndex)
-    await delay(POLL_MS);
+  while ((await sql(SNAPSHOT_INDEX)) === oldIndex) await delay(POLL_MS);
   add("migration", (performance.now() - from) / 1000, "s");
   addPeak(cluster, "migration", node);
-  while ((await sql(MOVED)) < total) await delay(POLL_MS);
-  await freshSnapshot(cluster, node);
-  add("start_runs", total, "runs");
 }
 
 async function measureStart(cluster: Cluster, name: string): Promise<Start> {

@@ -4,7 +4,7 @@
  * The state has no field for it. A node that applied the start of execution has it in memory. After a restart or a snapshot, and for
  * ended runs, it is read from the first events of the history.
  */
-import { type Command, START_KEY } from "../model/commands/command.ts";
+import { type Command, type RunStart, START_KEY } from "../model/commands/command.ts";
 import type { RunEvent } from "../model/history-event.ts";
 import { decodeRunEvent, decodeRunEvents, RUN_FLAGS } from "../model/run-record.ts";
 import { historyKey, type RunName } from "../model/state/state-keys.ts";
@@ -24,18 +24,20 @@ export function waitMsOf(
   return Math.max(0, since - run.startedAt);
 }
 
+/** False if a run started executing at once, because it had neither a delay nor a queue. */
+export function mayWait({ flags }: Pick<Run, "flags">, start: RunStart): boolean {
+  const isDelayed = start.forkedFrom === undefined && plannedStartTime(start, 0, 0) > 0;
+  return isDelayed || start.place !== undefined || (flags & RUN_FLAGS.queuedFork) !== 0;
+}
+
 /** Reads from the history the machine time at which the run's wait ended; null if it has not. */
 function readExecutingSince(run: Run, lastSeq: number, state: RowSource): number | null {
   const eventAt = eventsOf(run, lastSeq, state);
   const start = eventAt(0)?.command;
   // The first event is missing if the history is being deleted. The wait is then unknown, and is reported as 0.
-  if (start?.type !== "RunStart") return run.startedAt;
-  const { place, forkedFrom } = start;
-  const isDelayed = forkedFrom === undefined && plannedStartTime(start, 0, 0) > 0;
-  const isQueued = place !== undefined || (run.flags & RUN_FLAGS.queuedFork) !== 0;
-  if (!isQueued && !isDelayed) return run.startedAt;
+  if (start?.type !== "RunStart" || !mayWait(run, start)) return run.startedAt;
   // A fork's copied events are skipped, because an Admit or a start timer among them ended the wait of the run that they came from.
-  for (let seq = (forkedFrom?.copiedThrough ?? 0) + 1; seq <= lastSeq; seq += 1) {
+  for (let seq = (start.forkedFrom?.copiedThrough ?? 0) + 1; seq <= lastSeq; seq += 1) {
     const event = eventAt(seq);
     if (event !== undefined && endsWait(event.command)) return event.machineTime;
   }

@@ -8,11 +8,17 @@ import { pause } from "../cluster/removal.ts";
 import { archivedRuns, isArchived } from "../machine/archive.ts";
 import { attributesOf } from "../machine/attributes.ts";
 import type { RunView } from "../machine/machine.ts";
+import { mayWait } from "../machine/wait-time.ts";
 import { type Archive, hashOfPart, identityOf, type PartRef, partsOf } from "../model/archive.ts";
 import { LEVELS } from "../model/base/levels.ts";
 import type { ArchivedRun, HistoryStub } from "../model/commands/archive-commands.ts";
 import { type Command, encodeCommand } from "../model/commands/command.ts";
-import { decodeRunRecord, packHistory } from "../model/run-record.ts";
+import {
+  decodeRunEvent,
+  decodeRunRecord,
+  packHistory,
+  unpackHistory,
+} from "../model/run-record.ts";
 import { below } from "../model/state/key-parts.ts";
 import { historyKey, parseRunKey, type RunName, runKey } from "../model/state/state-keys.ts";
 import { readRow } from "../model/state/state-rows.ts";
@@ -53,6 +59,9 @@ interface Batch {
 const PART = { events: 1000, bytes: 1024 * 1024 };
 /** A batch ends with the run that reaches one of these. */
 const BATCH = { runs: 500, events: 10_000, bytes: 2 * 1024 * 1024 };
+const DELAY_MS = 2000;
+/** This many ended runs move without the delay, because their rows are much cheaper to read while they are in memory. */
+const BURST_RUNS = 200;
 /** Time for which a recalled history stays, in ms. */
 const RECALLED_MS = 30_000;
 /** Pause after a recall has failed, in ms, because its caller tries again. */
@@ -180,11 +189,12 @@ export class Archiver implements Archive {
   }
 
   #startTerm(number: number): Term {
-    const { group, scheduler, delayMs = 2000 } = this.#options;
+    const { group, scheduler, delayMs = DELAY_MS } = this.#options;
     const [ended, sweep] = [new Map<string, number>(), new ArchiveSweep(this.source, this.#parts)];
     this.#unwatch = group.watchers.add({
       runEnded: ({ run }) => {
         if (this.#mayMove) ended.set(runKey(run), scheduler.now() + delayMs);
+        if (ended.size >= BURST_RUNS) this.#job.wake();
       },
       endedRunChanged: ({ workflowId, runNumber }) => sweep.changed.push({ workflowId, runNumber }),
     });
@@ -198,15 +208,16 @@ export class Archiver implements Archive {
 
   /** Moves a batch of the runs that are due, and those of the next page of the search. Resolves with true if more are due. */
   async #moveNext(term: Term): Promise<boolean> {
-    const { scheduler } = this.#options;
+    const { scheduler, delayMs = DELAY_MS } = this.#options;
     const now = scheduler.now();
     let isFull = false;
     for (const queue of [term.ended, term.recalled]) {
       const keys: string[] = [];
-      for (const [key, dueAt] of queue) if (dueAt > now || keys.push(key) === BATCH.runs) break;
+      const dueBy = queue === term.ended && queue.size >= BURST_RUNS ? now + delayMs : now;
+      for (const [key, dueAt] of queue) if (dueAt > dueBy || keys.push(key) === BATCH.runs) break;
       await this.#move(keys, term);
       // A run may have been queued again meanwhile.
-      for (const key of keys) if ((queue.get(key) ?? 0) <= now) queue.delete(key);
+      for (const key of keys) if ((queue.get(key) ?? 0) <= dueBy) queue.delete(key);
       isFull ||= keys.length === BATCH.runs;
     }
     if (term.searchBelow !== null && this.#leads(term)) {
@@ -285,8 +296,14 @@ export class Archiver implements Archive {
   /** Adds the parts of a history to a batch, and returns its stub; undefined if it cannot be moved any more. */
   async #copy(run: RunView, batch: Batch, term: Term): Promise<HistoryStub | undefined> {
     const { applyLoop, reader } = this.#parts;
-    const { parent, forkedFrom } = reader.history.linksOf(run);
-    const waitMs = reader.waitMs(run, 0) || undefined;
+    const first = this.#partAt(run, 0);
+    const start = decodeRunEvent(0, unpackHistory(first.events)[0] ?? first.events, {
+      group: 0,
+      index: 0,
+    }).command;
+    invariant(start.type === "RunStart", "a history must begin with a start");
+    const { parent, forkedFrom } = start;
+    const waitMs = mayWait(run, start) ? reader.waitMs(run, 0) : undefined;
     const set = attributesOf(applyLoop.overlay, run).filter(({ value }) => value !== null);
     const attributes = Object.fromEntries(set.map(({ name, value }) => [name, value]));
     const parts: CopiedPart[] = [];
@@ -296,7 +313,7 @@ export class Archiver implements Archive {
         const current = this.#movable(runKey(run), term);
         if (current === undefined || identityOf(current) !== identityOf(run)) return undefined;
       }
-      const { events, throughSeq } = this.#partAt(run, fromSeq);
+      const { events, throughSeq } = fromSeq === 0 ? first : this.#partAt(run, fromSeq);
       const [hash, index] = [hashOfPart(run, events), applyLoop.appliedIndex];
       const part = {
         run,
