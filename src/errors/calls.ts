@@ -361,13 +361,21 @@ export class WaitTimeoutError extends RaftworkError {
   readonly retryable = true;
 
   /** `standstill` is the error that blocks the run on this node, or null. It becomes the `cause`. */
-  constructor(options: { workflowId: string; timeoutMs: number; standstill?: Error | null }) {
+  constructor(options: {
+    workflowId: string;
+    timeoutMs: number;
+    standstill?: Error | null;
+    hasEnded?: boolean;
+  }) {
     const { workflowId, timeoutMs, standstill = null } = options;
     const how =
       standstill === null
         ? "it is still running"
         : `it is blocked on this node${textOf(standstill)}`;
-    const message = `Workflow ${JSON.stringify(workflowId)} did not end within ${timeoutMs} ms; ${how}`;
+    const what = options.hasEnded
+      ? "has ended, but the database did not return its result in time"
+      : `did not end within ${timeoutMs} ms; ${how}`;
+    const message = `Workflow ${JSON.stringify(workflowId)} ${what}`;
     super(message, standstill === null ? {} : { cause: standstill });
   }
 }

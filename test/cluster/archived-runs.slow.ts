@@ -297,3 +297,12 @@ test("the lists that the dashboard shows during an outage do not wait for the da
     expect((await get(path)).status, path).toBe(200);
   expect(at.scheduler.now() - before).toBeLessThan(1000);
 });
+
+test("during an outage, an archived result is reported as unavailable, and not as running", async () => {
+  const { at, archive, family, dashboard } = await open(ONE);
+  const run = await family(1);
+  archive.roundTripMs = 3_600_000;
+  await expect(at.wait(run.waitForCompletion({ timeout: "5s" }))).rejects.toThrow("has ended");
+  const get = await dashboard();
+  expect((await get("/runs/patient/result")).status).toBe(503);
+});

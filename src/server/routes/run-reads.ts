@@ -258,7 +258,10 @@ async function readResult(node: ServedNode, call: RunCall): Promise<ResultAnswer
   try {
     const timeoutMs = status === "running" ? node.allowedWait(query.wait ?? 0) : undefined;
     const bounds = { timeoutMs, abortSignal };
-    const ending = await node.core.group.calls.ending({ ...target, runNumber }, bounds);
+    const { calls, callContext } = node.core.group;
+    const wait = () => calls.ending({ ...target, runNumber }, bounds);
+    // The result of an ended run may be in the archive, and then times out like any other read.
+    const ending = await (status === "running" ? wait() : callContext.bounded(node.bounds(), wait));
     const { outcome, reason } = ending;
     const ended = { ...known, runNumber: ending.runNumber ?? runNumber, status: ending.status };
     if (outcome?.type === "failure") {
