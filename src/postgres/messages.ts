@@ -147,11 +147,15 @@ export class Messages {
       batch.push(message);
     }
     if (batch.length === 0) return;
-    const fields = ["node", "call", "method", "bytes"] as const;
+    const fields = ["node", "call", "method"] as const;
     const columns = fields.map((field) => batch.map((message) => message[field]));
+    // In an array, pg below 8.11.4 accepts no other bytes than a Buffer.
+    const buffers = batch.map(({ bytes }) =>
+      Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length),
+    );
     const { database, channel } = this.#parts;
     const { replicaId, polling } = this.#heartbeat;
-    await database.query(SEND, [replicaId, ...columns, channel, polling]);
+    await database.query(SEND, [replicaId, ...columns, buffers, channel, polling]);
     for (const message of batch) this.#outgoing.delete(message);
     if (this.#outgoing.size > 0) this.#sends.wake();
   }
