@@ -81,8 +81,11 @@ const EXIT_BY_STATUS: ReadonlyMap<number, ExitCode> = new Map<number, ExitCode>(
 
 /** The connection was lost in the middle of a response. */
 class BrokenAnswerError extends CommandError {
-  constructor(cause: unknown) {
-    super(`The response was interrupted: ${networkFailure(cause).failure}`, EXIT.unreached);
+  constructor(cause: unknown, advice = "") {
+    super(
+      `The response was interrupted: ${networkFailure(cause).failure}${advice}`,
+      EXIT.unreached,
+    );
   }
 }
 
@@ -151,7 +154,8 @@ export class ApiClient {
     try {
       yield* body?.pipeThrough(new TransformStream<Uint8Array, Uint8Array>(), { signal }) ?? [];
     } catch (error) {
-      throw signal.aborted ? signal.reason : new BrokenAnswerError(error);
+      const advice = ". If the node is running, its log has the cause";
+      throw signal.aborted ? signal.reason : new BrokenAnswerError(error, advice);
     }
   }
 
