@@ -42,9 +42,10 @@ create table raftwork.archived_history (
 create index archived_history_ended on raftwork.archived_history (ended_at) where ${LISTED};
 create index archived_history_later on raftwork.archived_history (workflow_id, run_number, identity) where ${LATER};
 create index archived_history_deleted on raftwork.archived_history (deleted_at) where deleted_at is not null;
-create view raftwork.ended_runs as
+-- The subquery makes the view read-only. A delete through it would destroy histories.
+create view raftwork.ended_runs as select * from (
   select workflow_id, run_number, workflow_name, workflow_version, status, started_at, ended_at, attributes
-  from raftwork.archived_history where ${LISTED} and workflow_name <> '${SCHEDULE_WORKFLOW}';
+  from raftwork.archived_history where ${LISTED} and workflow_name <> '${SCHEDULE_WORKFLOW}') runs;
 `;
 
 /** Rows that one statement lists or erases. */

@@ -59,4 +59,5 @@ test("the guide's queries count failures, rank orders and join the application's
   await expect(query(reports, "select from raftwork.archived_history")).rejects.toThrow(
     "permission denied",
   );
+  await expect(query(url, "delete from raftwork.ended_runs")).rejects.toThrow("cannot delete");
 });
