@@ -9,6 +9,9 @@ import { ArchiveWorld } from "./archive-world.ts";
 afterAll(stopServer);
 
 const STEP_MINUTES = 5;
+/** With fewer other runs, archiving one more would make a snapshot due. */
+const KEPT = ["kept", "kept2", "kept3", "kept4", "kept5"];
+const LISTED = KEPT.map((id) => `${id} completed`);
 
 describe.each([
   { name: "in a quiet cluster" },
@@ -19,7 +22,7 @@ describe.each([
 ])("$name", ({ isRecalled, changesLeader, isOff }) => {
   async function withSecret(workflow) {
     const world = await ArchiveWorld.open();
-    await world.finish("kept");
+    for (const id of KEPT) await world.finish(id);
     // Its input makes the snapshot so large that the entries of a quiet cluster make none due.
     const ballast = new SeededRandom(1);
     const input = Uint8Array.from({ length: 200_000 }, () => ballast.below(256));
@@ -29,7 +32,7 @@ describe.each([
     const copy = world.hold("copy");
     await world.skip(2);
     await copy.release();
-    await world.untilArchived(2);
+    await world.untilArchived(KEPT.length + 1);
     if (isOff) await world.startWith("n3", false);
     if (isRecalled)
       await world.call(async (node) =>
@@ -52,7 +55,7 @@ describe.each([
     const kept = await world.historyOf("kept");
     for (const id of isRecalled ? ["b", "a"] : ["a"]) await world.delete(id);
     await pass(world, STEP_MINUTES);
-    expect(await world.listed()).toEqual(["kept completed"]);
+    expect(await world.listed()).toEqual(LISTED);
     await pass(world, 120 - STEP_MINUTES);
     expect(await world.tablesWith("secret")).toEqual([]);
     expect(await world.historyOf("kept")).toBe(kept);
@@ -61,7 +64,7 @@ describe.each([
   test("an expired run leaves the archive in 90 minutes, and the other tables with the second snapshot", async () => {
     const world = await withSecret(note);
     await pass(world, 15);
-    expect(await world.listed()).toEqual(["kept completed"]);
+    expect(await world.listed()).toEqual(LISTED);
     await pass(world, 90);
     expect(await world.tablesWith("secret")).not.toContain("archived_history");
     for (const id of ["x", "y"]) {

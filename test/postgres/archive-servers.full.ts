@@ -234,14 +234,14 @@ test("only the count reads all of 200,000 rows, and only once, with any statisti
       (node["Actual Rows"] + (node["Rows Removed by Filter"] ?? 0)) * node["Actual Loops"];
     return (node.Plans ?? []).reduce((sum, child) => sum + scanned(child), isOurs ? rows : 0);
   };
-  const reading = (rowsMax: number) =>
-    new ArchiveTable({
-      query: async (text: string, values?: unknown[]) => {
-        const [row] = await query(url, `explain (analyze, format json) ${text}`, values);
-        expect(scanned(row["QUERY PLAN"][0].Plan), text).toBeLessThan(rowsMax);
-        return [];
-      },
-    });
+  const reading = (rowsMax: number) => {
+    const explain = async (text: string, values?: unknown[]) => {
+      const [row] = await query(url, `explain (analyze, format json) ${text}`, values);
+      expect(scanned(row["QUERY PLAN"][0].Plan), text).toBeLessThan(rowsMax);
+      return [];
+    };
+    return new ArchiveTable({ query: explain, readBinary: explain });
+  };
   const runs = await query(
     url,
     `select md5(n::text) as "workflowId", 1 as "runNumber", '' as kept from generate_series(1, 2000) n`,
@@ -250,7 +250,7 @@ test("only the count reads all of 200,000 rows, and only once, with any statisti
   for (const statistics of [fill(1, 200_000), "analyze", "vacuum", stale]) {
     await query(url, statistics);
     const table = reading(10_000);
-    await table.read(runs.slice(1000).map((run) => ({ run, hash: [] })));
+    await table.read(runs.slice(1000).map((run) => ({ run, hash: Buffer.of() })));
     await table.markDeleted(runs, 1);
     await table.list({ workflowId: "", runNumber: 0 });
     await table.erase();

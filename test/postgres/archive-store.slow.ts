@@ -62,6 +62,14 @@ describe.each([
     expect(await store.count()).toBe(3);
   });
 
+  test("a second insert removes the mark of a row", async () => {
+    const { store } = await open();
+    await store.insert([part("a")]);
+    await store.markDeleted([{ ...part("a").run, kept: "" }], 10);
+    await store.insert([part("a")]);
+    expect(await store.count()).toBe(1);
+  });
+
   test("lists names in pages, by their bytes and numbers", async () => {
     const { store } = await open();
     const many = range(1000).map((runNumber) => part("a", { runNumber }));
@@ -82,8 +90,8 @@ describe.each([
       ...run,
       kept: identityOf(kept.run),
     }));
+    await store.insert(parts);
     for (const minutes of [30, 20]) {
-      await store.insert(parts);
       await store.markDeleted(runs, 10);
       await passMinutes(minutes);
     }

@@ -77,9 +77,6 @@ export class ArchiveWorld extends InboxWorld {
 
   /** Skips time for the nodes and for the marks in the table. */
   async skip(minutes: number): Promise<void> {
-    const age =
-      "update raftwork.archived_history set deleted_at = deleted_at - $1 * interval '1 minute'";
-    await this.nodes.query(age, [minutes]);
     await this.jump(minutes * 60_000);
     await this.run(1000);
   }

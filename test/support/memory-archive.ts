@@ -44,7 +44,7 @@ export class MemoryStore implements ArchiveStore {
       const events = Buffer.from(part.events);
       const row = { workflowId, runNumber, hash: part.hash.join(), identity: identityOf(run) };
       const stored = this.#find(part);
-      if (stored) stored.events = events;
+      if (stored) Object.assign(stored, { events, deletedAt: undefined });
       else this.runs.set(runKey(run), [...this.#rowsOf(run), { ...row, index, events }]);
     }
     return this.server();
