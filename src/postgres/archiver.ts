@@ -5,6 +5,7 @@
  * Invariant: the copy is durable before its stub is proposed. A crash or a deposed leader leaves at worst a spare row (archive-sweep.ts).
  */
 import { pause } from "../cluster/removal.ts";
+import { MalformedBytesError } from "../errors/index.ts";
 import { archivedRuns, isArchived } from "../machine/archive.ts";
 import { attributesOf } from "../machine/attributes.ts";
 import type { RunView } from "../machine/machine.ts";
@@ -22,7 +23,7 @@ import {
 import { below } from "../model/state/key-parts.ts";
 import { historyKey, parseRunKey, type RunName, runKey } from "../model/state/state-keys.ts";
 import { readRow } from "../model/state/state-rows.ts";
-import { invariant } from "../util/assert.ts";
+import { InvariantError, invariant } from "../util/assert.ts";
 import type { GroupParts } from "../workflow/calls/call-context.ts";
 import type { WorkflowGroup } from "../workflow/group.ts";
 import { ArchiveReads } from "./archive-reads.ts";
@@ -282,7 +283,7 @@ export class Archiver implements Archive {
         // If the run has a stub, a leader has stopped while it recalled the history, and the archive still has all of it.
         const stub = run.stub
           ? this.#parts.reader.history.stubOf(run)
-          : await this.#copy(run, batch, term);
+          : await this.#copy(run, batch, term).catch((error) => this.#skipDamaged(run, error));
         if (stub !== undefined) batch.runs.push({ workflowId, runNumber, runId, stub });
         [events, bytes] = [events + run.historyLength, bytes + run.historyBytes];
       }
@@ -291,6 +292,12 @@ export class Archiver implements Archive {
       await this.#propose({ type: "HistoryArchive", runs: batch.runs }, term.number);
       await this.#confirm();
     }
+  }
+
+  /** Every node may have the same damage, and no run depends on it, so it must not stop one leader after another. */
+  #skipDamaged({ workflowId, runNumber }: RunName, err: unknown): undefined {
+    if (!(err instanceof InvariantError || err instanceof MalformedBytesError)) throw err;
+    this.#options.logger.error({ workflowId, runNumber, err }, "cannot archive a damaged history");
   }
 
   /** Adds the parts of a history to a batch, and returns its stub; undefined if it cannot be moved any more. */

@@ -2,6 +2,7 @@
 // test/simulation/mutants/features.ts removes them one by one.
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { historyKey } from "../../src/model/state/state-keys.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 import { stopServer } from "../support/postgres-nodes.ts";
 import { historiesOf, partsOf, restored, STATEMENTS } from "./archive-support.ts";
@@ -153,4 +154,15 @@ test("a backup has the archived histories", async () => {
   await world.backup(file);
   await using runtime = await restored(file);
   expect(await historiesOf(runtime, "a").catch(String)).toEqual([history]);
+});
+
+test("a damaged history stays in the state, and stops neither the leader nor the archive", async () => {
+  const { world } = await withRun();
+  const { applyLoop, reader } = partsOf(world.nodes.node("n1"));
+  const run = reader.findRun("a");
+  const loss = { keys: [historyKey(run, run.endSeq)], values: [null], tails: [] };
+  applyLoop.overlay.apply(loss, applyLoop.appliedIndex);
+  await world.finish("b");
+  await world.run(5000);
+  expect([world.leader, await world.listed()]).toEqual(["n1", ["b completed"]]);
 });
