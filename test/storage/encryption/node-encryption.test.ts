@@ -181,7 +181,8 @@ test("the rows that are not encrypted have no field for a user's value", () => {
   expect(["WorkflowHead", "RunRecord", "ForkedRun", "RequestRecord"].map(otherThanNumbers)).toEqual(
     [
       [],
-      ["run_id", "workflow_name", "forked_to", "started_steps", "owed", "left_parked"],
+      // A stub exists only on PostgreSQL, which refuses encryption, and no backup has one.
+      ["run_id", "workflow_name", "forked_to", "started_steps", "owed", "left_parked", "stub"],
       ["workflow_id"],
       ["workflow_id"],
     ],
