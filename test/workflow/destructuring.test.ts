@@ -1,6 +1,7 @@
 /** Goal: the methods of a context work wherever they are destructured, and programs that wrap the context keep working. */
 /* oxlint-disable typescript/unbound-method -- the subject of these tests */
 import { readFileSync } from "node:fs";
+import { defineGraph } from "raftwork";
 import { replayHistory, TestRuntime } from "raftwork/testing";
 import { expect, test, vi } from "vitest";
 import { type Context, workflowOf } from "../support/workflows.ts";
@@ -81,6 +82,29 @@ test("a destructured history suggests to continue as new", async () => {
   });
   await using runtime = await TestRuntime.open({ workflows: [workflow], historyEventsMax: 200 });
   expect(await runtime.runWorkflow(workflow)).toBe("suggested");
+});
+
+test("the history's size can be stored and copied as plain data", async () => {
+  const size = { length: 1, bytes: expect.any(Number), continueAsNewSuggested: false };
+  const result = await resultOf(async ({ history, replicatedVar }) => [
+    history,
+    structuredClone(history),
+    (await replicatedVar("size", history)).value,
+  ]);
+  expect(result).toEqual([size, size, size]);
+});
+
+test("a graph's flow node destructures its context", async () => {
+  const flow = async ({ step, scope }) => ({
+    update: {
+      sum: (await step("a", () => 1)) + (await scope("s", ({ step }) => step("b", () => 2))),
+    },
+  });
+  const graph = defineGraph({ name: "g", version: 1, start: "add", nodes: { add: { flow } } });
+  await using runtime = await TestRuntime.open({ workflows: [graph], replay: "always" });
+  expect(JSON.stringify(await runtime.runWorkflow(graph, { initialState: {} }))).toContain(
+    '"sum":3',
+  );
 });
 
 test("a proxy that binds the methods itself works", async () => {

@@ -68,8 +68,9 @@ export class ValueWatch {
     this.#budget = budget;
   }
 
-  /** Returns null if the workflow has been watched for long enough. */
+  /** Returns null if the workflow has been watched for long enough, or if the executor only replays a history. */
   static of(executor: RunExecutor): ValueWatch | null {
+    if (executor.owner.foundMistake === undefined) return null;
     const budget = budgets.get(executor.steps) ?? { fields: WORKFLOW_FIELDS_MAX };
     budgets.set(executor.steps, budget);
     return budget.fields > 0 ? new ValueWatch(executor, budget) : null;

@@ -55,6 +55,15 @@ import { checkSignalHandler, handleSignals, waitForCondition, waitForSignal } fr
 /** No method has more than four parameters. */
 type Method = (this: unknown, ...args: [unknown, unknown, unknown, unknown]) => unknown;
 
+const CONTINUATION = Symbol("continuation");
+/** A function that has destructured `history` waits for this field to change. All runs share the getter, or V8 would make slow objects. */
+const SUGGESTED: PropertyDescriptor = {
+  enumerable: true,
+  get(this: { [CONTINUATION]: ContextHost["continuation"] }): boolean {
+    return this[CONTINUATION].isSuggested;
+  },
+};
+
 /** The context of one scope of a run. */
 export class RunContext implements TypedWorkflowContext<unknown, None, None, None> {
   readonly workflowId: string;
@@ -113,16 +122,16 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   }
 
   get history(): RunHistory {
-    const { consumedThrough, events, continuation, call } = this.#executor;
-    const fixed = call.rules.bindsMethods ? null : continuation.isSuggested;
-    return Object.freeze({
-      length: consumedThrough + 1,
-      bytes: events.historyBytes,
-      // A function that has destructured `history` waits for this to change.
-      get continueAsNewSuggested() {
-        return fixed ?? continuation.isSuggested;
-      },
-    });
+    const { consumedThrough, events, continuation } = this.#executor;
+    const size = { length: consumedThrough + 1, bytes: events.historyBytes };
+    if (Object.getPrototypeOf(this) !== RunContext.#binding)
+      return Object.freeze(
+        Object.assign(size, { continueAsNewSuggested: continuation.isSuggested }),
+      );
+    Object.defineProperty(size, CONTINUATION, { value: continuation });
+    return Object.freeze(
+      Object.defineProperty(size, "continueAsNewSuggested", SUGGESTED),
+    ) as RunHistory;
   }
 
   get allHandlersFinished(): () => boolean {
@@ -303,6 +312,8 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
 
   /** Internal: marks the run as a graph, and gives its interpreter access to the engine. Called once per executor. */
   graphHost(): GraphSupport {
+    // Only the interpreter has this context, and it destructures nothing.
+    Object.setPrototypeOf(this, RunContext.prototype);
     return this.#executor.call.graphStarted();
   }
 
