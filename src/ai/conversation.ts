@@ -89,11 +89,14 @@ export async function withConversation(
       found: describeValue(messageId),
     });
   }
-  const messages = await convertStored(
-    closeToolCalls(withKeptCalls(stored, end)),
-    convert ?? convertToModelMessages,
-    deps,
-  );
+  const past = closeToolCalls(withKeptCalls(stored, end));
+  // The calls that this answer has kept belong to the SDK's loop. `convert` may expect the question last.
+  const hasKept = stored[end - 1]?.parts.some(keptFrom);
+  const kept = hasKept ? past.splice(past.findLastIndex(({ role }) => role === "user") + 1) : [];
+  const messages = [
+    ...(await convertStored(past, convert ?? convertToModelMessages, deps)),
+    ...(await convertStored(kept, convertToModelMessages, deps)),
+  ];
   // The SDK does not export its conversion to a provider's prompt, so a stand-in for the model receives the prompt and ends the call.
   return new Promise((resolve, reject) => {
     const doGenerate = (call: ModelCall): never => {

@@ -21,7 +21,10 @@ async function* endless() {
   await new Promise(() => {});
 }
 
-async function open(sdk, { tool, approval = { refund: true }, settings, after } = {}) {
+async function open(
+  sdk,
+  { tool, approval = { refund: true }, settings, after, convert, timeout } = {},
+) {
   const rows = new Map();
   const write = vi.fn();
   const store = {
@@ -35,16 +38,20 @@ async function open(sdk, { tool, approval = { refund: true }, settings, after } 
     defineWorkflow(
       { name: "support", version: 1, runTimeout: "1h" },
       async (ctx, turn: ChatTurn) => {
+        const answer = (ai) =>
+          ai.answer(turn, { store, convert }, ({ messages, stream }) =>
+            sdk.ai.generateText({
+              model: ai.model(scriptedModel(script), { stream, name }),
+              tools: ai.tools({ refund: { ...recording(paid), ...tool } }, { approval }),
+              stopWhen: sdk.ai.isStepCount(9),
+              messages,
+              ...settings,
+            }),
+          );
         const ai = durable(ctx);
-        await ai.answer(turn, { store }, ({ messages, stream }) =>
-          sdk.ai.generateText({
-            model: ai.model(scriptedModel(script), { stream, name }),
-            tools: ai.tools({ refund: { ...recording(paid), ...tool } }, { approval }),
-            stopWhen: sdk.ai.isStepCount(9),
-            messages,
-            ...settings,
-          }),
-        );
+        await (timeout
+          ? ctx.scope("turn", (scope) => answer(ai.in(scope)), { timeout })
+          : answer(ai));
         after?.(ctx);
       },
     );
@@ -83,6 +90,7 @@ async function open(sdk, { tool, approval = { refund: true }, settings, after } 
       messages,
       messages,
     ]);
+    expect(reloaded.messages.map(textOf)).toEqual(messages);
     expect(reloaded.messages.map(({ id }) => id)).toEqual([...rows.keys()]);
     const read = script.mock.lastCall[0].prompt.filter(({ role }) => role === "tool");
     expect([paid.length, read.length]).toEqual([payments, payments]);
@@ -129,6 +137,14 @@ describe.each(SDKS)("$name", (sdk) => {
     await check(["refund; refund", PAID + WHOLE], 2);
     await page.regenerate();
     await check(["refund; refund", PAID + WHOLE], 2);
+  });
+
+  test("`convert` gets the messages up to the question, and cannot drop the kept calls", async () => {
+    const convert = (messages) => [{ role: "user", content: textOf(messages.at(-1)) }];
+    const { page, pay, check } = await open(sdk, { convert });
+    await pay("Paid.");
+    await page.regenerate();
+    await check();
   });
 
   test("an edit shortens a result that may be too long for the model", async () => {
@@ -239,6 +255,16 @@ test("a payment survives the retention of its runs", async () => {
     await check();
   }
 });
+
+test.each(["1h", "8d"] as const)(
+  "a payment is known %s after the timeout of a scope",
+  async (pause) => {
+    const { page, pay, check } = await open(sdk, { timeout: "10m" });
+    await pay(endless(), "refund", ({ runtime }) => runtime.sleep(pause));
+    await page.regenerate();
+    await check();
+  },
+);
 
 test("a call that was denied or never decided is asked for again", async () => {
   const { page } = await open(sdk);
