@@ -19,8 +19,9 @@ groups:
           description: Start the nodes that are down, or repair the network. /health of a node names the cause.
 
       # A stalled leader may hand over, and the next one takes stallTimeout to report the same cause.
+      # A step that seems hung may only be long, so it is left to the next rule.
       - alert: RaftworkStalled
-        expr: max by (job, reason) (max_over_time(raftwork_stalled_seconds[1m])) > 0
+        expr: max by (job, reason) (max_over_time(raftwork_stalled_seconds{reason!="hung"}[1m])) > 0
         for: 2m
         labels:
           severity: critical

@@ -235,7 +235,7 @@ test("the leader reports each queue's length and oldest wait, and says which ste
   await cluster.close();
 });
 
-test("a wait and a deployment are no failures in the metric, the history and the timeline", async () => {
+test("a wait and a deployment are no failures in the metric, the log, the history and the timeline", async () => {
   let attempts = 0;
   const poll = defineWorkflow({ name: "poll", version: 1 }, async (ctx) =>
     ctx.step("check", async ({ attempt }) => {
@@ -255,6 +255,9 @@ test("a wait and a deployment are no failures in the metric, the history and the
     "waiting",
     "failed",
     "interrupted",
+  ]);
+  expect(cluster.lines.filter(({ message }) => message.includes("step failed"))).toMatchObject([
+    { fields: { attempt: 2 } },
   ]);
   const run = (await cluster.wait(cluster.start("a"))).getRun("p");
   await cluster.wait(run.waitForCompletion());

@@ -28,8 +28,8 @@ export interface FailedAttempt {
   readonly error: unknown;
   /** Delay before the next attempt, in ms. */
   readonly retryInMs: number;
-  /** True if the attempt does not count towards the step's maximum. */
-  readonly isUncounted: boolean;
+  /** What ended the attempt. Only an error of the step counts towards its maximum. */
+  readonly cause: "step" | "engine" | "wait";
   /** Set if this was the last attempt: whether the step is parked or its run is paused. */
   readonly exhausted?: "park" | "pause" | undefined;
 }
@@ -64,16 +64,21 @@ export class FailureLog {
 
   /** Logs a failed attempt after which the step stays pending: it is retried or parked, or its run is paused. */
   attemptFailed(task: Task, failed: FailedAttempt): void {
-    const { attempt, error, retryInMs, isUncounted, exhausted } = failed;
+    const { attempt, error, retryInMs, cause, exhausted } = failed;
     if (exhausted !== undefined) {
       const fields = (): object => ({ ...this.#namesOf(task), attempt, err: error });
       const result = exhausted === "park" ? "it is parked" : "its run is paused";
       this.#log(this.#steps, `a step exhausted its attempts; ${result}`, fields);
       return;
     }
-    const what = isUncounted
-      ? "a step could not reach the engine and will be retried; the attempt does not count"
-      : "a step failed and will be retried";
+    if (cause === "wait") {
+      this.#logger.debug({ ...this.#namesOf(task), attempt, retryInMs }, "a step asked to wait");
+      return;
+    }
+    const what =
+      cause === "engine"
+        ? "a step could not reach the engine and will be retried; the attempt does not count"
+        : "a step failed and will be retried";
     this.#log(this.#steps, what, () => ({
       ...this.#namesOf(task),
       attempt,

@@ -77,7 +77,7 @@ tests:
               summary: "Runs need attention (failed): 3"
               description: The dashboard lists them under "Needs attention", with their errors.
 
-  - name: a stall that follows the leader, and one that a transfer has ended
+  - name: a stall that follows the leader, one that a transfer has ended, and a long step
     interval: 15s
     input_series:
       - series: 'raftwork_stalled_seconds{job="shop",instance="a",reason="lease"}'
@@ -86,6 +86,8 @@ tests:
         values: 0 0 15 0 0 0 15 0 0 0 15 0 0
       - series: 'raftwork_stalled_seconds{job="shop",instance="a",reason="commit"}'
         values: 15 30 0x10
+      - series: 'raftwork_stalled_seconds{job="shop",instance="a",reason="hung"}'
+        values: 15+15x12
     alert_rule_test:
       - { eval_time: 1m, alertname: RaftworkStalled, exp_alerts: [] }
       - eval_time: 3m

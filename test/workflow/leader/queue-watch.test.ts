@@ -1,11 +1,13 @@
 /** Goal: a queue that cannot move is reported with its reason, and one that is only slow is not. Method: nodes on virtual time. */
 import { describe, expect, test } from "vitest";
 import {
+  defineGraph,
   defineQueue,
   defineWorkflow,
   type StepOptions,
   type WorkflowContext,
 } from "../../../src/index.ts";
+import { TestRuntime } from "../../../src/testing/index.ts";
 import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { NodeCluster } from "../../support/cluster.ts";
 import { Harness, type HarnessOptions, recordingLogger } from "../harness.ts";
@@ -107,6 +109,25 @@ describe.each([{ maxResidentRuns: 1000 }, { maxResidentRuns: 1 }])("with %o", (s
     expect(await watch(80)).toEqual([]);
     expect(node.group.activeRuns).toBeGreaterThanOrEqual(3);
   });
+});
+
+test("a test runtime reports graphs that wait for children in their own queue", async () => {
+  const flow = async (ctx: WorkflowContext) => {
+    await ctx.sleep("1s");
+    await ctx.runChild(leaf);
+  };
+  const graph = defineGraph({
+    name: "parent",
+    version: 1,
+    queue,
+    start: "a",
+    nodes: { a: { flow } },
+  });
+  await using runtime = await TestRuntime.open({ workflows: [graph, leaf] });
+  for (const workflowId of ["a", "b"])
+    await runtime.startWorkflow(graph, { initialState: {} }, { workflowId });
+  await runtime.sleep("1h");
+  expect(await runtime.countNeedsLook()).toMatchObject({ stalled: 2 });
 });
 
 describe.each<{ of: string; runs?: typeof queue; steps?: StepOptions }>([
