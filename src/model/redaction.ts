@@ -199,9 +199,11 @@ function redactText(text: string, lengthMax: number): string {
 
 /** Limits of the search in a line, and in each of its errors. Beyond them, a line's values stay and an error's are masked. */
 const DEPTH_MAX = 16;
-const OBJECTS_MAX = 2000;
+const OBJECTS_MAX = 1_000_000;
+/** Items of a list, or bytes of a buffer, that a shortened error keeps. */
+const ITEMS_MAX = 1000;
 const SECRET_NAME =
-  /(?:password|passphrase|secret|token|credentials|set-cookie|(?:api|access|private|secret)[-_]?key)$|^(?:auth|pass|pwd|jwt|pfx)$/i;
+  /(?:password|passphrase|secret|(?<!(?:page|next|continuation)_?)token|credentials|set-cookie|(?:api|access|private|secret)[-_]?key)$|^(?:auth|pass|pwd|jwt|pfx)$/i;
 /** Below these fields, any key is a credential. */
 const REQUEST_PART = /header|params$|^(?:https|tls|ssl)$/i;
 /** With the first field of a form, and headers as text. */
@@ -213,89 +215,140 @@ const SECRET_TEXTS = [
 /** Loggers write these properties of an error, although they are not enumerable. */
 const ERROR_PARTS = new Set(["message", "stack", "cause", "errors", "error", "suppressed"]);
 
-interface Search {
-  readonly within: "line" | "error" | "request";
-  readonly ancestors: readonly object[];
-  readonly budget: { objects: number };
-}
+type Place = "line" | "error" | "request";
 
 /**
  * Masks the credentials of the errors in a user's log fields. Copies only the objects that have one, and never throws. With `isOfError`,
  * `value` itself counts as part of an error.
  */
 export function maskErrors<T>(value: T, isOfError = false): T {
-  const within = isOfError ? "error" : "line";
-  return masked(value, { within, ancestors: [], budget: { objects: OBJECTS_MAX } }) as T;
+  if (typeof value !== "object")
+    return isOfError && typeof value === "string" ? (maskText(value, SECRET_TEXTS) as T) : value;
+  if (isOfError) {
+    // pino shortens an error that has a cycle, as those of HTTP clients do. The copy has none, so it would be written whole.
+    const isCopied = new Search("skip").masked(value, "error") !== value;
+    return new Search(isCopied ? "cut" : "search").masked(value, "error") as T;
+  }
+  const search = new Search("search");
+  const kept = search.masked(value, "line") as T;
+  return search.hasMaskedError ? kept : value;
 }
 
-function masked(value: unknown, search: Search): unknown {
-  const { within, ancestors, budget } = search;
-  if (typeof value === "string" && within !== "line") return maskText(value, SECRET_TEXTS);
-  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return value;
-  if (within === "line" && isInstance(value, Error)) return maskErrors(value, true);
-  if (ancestors.includes(value)) return "[Circular]";
-  const unsearched = within === "line" ? value : REDACTED;
-  if (ancestors.length >= DEPTH_MAX || --budget.objects < 0) return unsearched;
-  try {
-    const inner = { ...search, ancestors: [...ancestors, value] };
-    if (isInstance(value, Error)) return maskedError(value, inner);
+/** One pass over a line or an error. */
+class Search {
+  hasMaskedError = false;
+  /** What happens to the items of a list after the first `ITEMS_MAX`. */
+  readonly #rest: "search" | "skip" | "cut";
+  readonly #ancestors: object[] = [];
+  /** The result for each object, so that one with many references is searched once. */
+  readonly #results: Partial<Record<Place, Map<object, unknown>>> = {};
+  #objectCount = 0;
+
+  constructor(rest: "search" | "skip" | "cut") {
+    this.#rest = rest;
+  }
+
+  masked(value: unknown, within: Place): unknown {
+    if (typeof value === "string" && within !== "line") return maskText(value, SECRET_TEXTS);
+    if (typeof value !== "object" || value === null) return value;
+    if (ArrayBuffer.isView(value))
+      return this.#rest === "cut" && value.byteLength > ITEMS_MAX
+        ? `[${value.byteLength} bytes]`
+        : value;
+    if (within === "line" && isInstance(value, Error)) return this.#errorInLine(value);
+    if (this.#ancestors.includes(value)) return "[Circular]";
+    const results = (this.#results[within] ??= new Map());
+    if (results.has(value)) return results.get(value);
+    let kept: unknown = within === "line" ? value : REDACTED;
+    if (this.#ancestors.length >= DEPTH_MAX || ++this.#objectCount > OBJECTS_MAX) return kept;
+    this.#ancestors.push(value);
+    try {
+      kept = this.#object(value, within);
+    } catch {
+      // A getter, a toJSON or a proxy has thrown.
+    }
+    this.#ancestors.pop();
+    results.set(value, kept);
+    return kept;
+  }
+
+  #errorInLine(error: unknown): unknown {
+    const kept = maskErrors(error, true);
+    this.hasMaskedError ||= kept !== error;
+    return kept;
+  }
+
+  #object(value: object, within: Place): unknown {
+    if (isInstance(value, Error)) return this.#error(value, within);
+    if (Array.isArray(value) && value.length > ITEMS_MAX && this.#rest !== "search") {
+      const first: unknown[] = value.slice(0, ITEMS_MAX);
+      const kept = this.#fields(first, within) as unknown[];
+      return this.#rest === "skip" && kept === first
+        ? value
+        : [...kept, `[${value.length - ITEMS_MAX} more items]`];
+    }
     const prototype = Object.getPrototypeOf(value) as object | null;
-    if (Array.isArray(value) || prototype === null || builtInName(prototype) === "Object")
-      return maskedFields(value, inner);
+    if (
+      Array.isArray(value) ||
+      prototype === null ||
+      prototype === Object.prototype ||
+      builtInName(prototype) === "Object"
+    )
+      return this.#fields(value, within);
+    if (within === "line") return value;
     // A request, a socket or an agent leads to the raw text of every request.
-    if (within === "line" || typeof read(value, "emit") === "function") return unsearched;
+    if (typeof read(value, "emit") === "function") return REDACTED;
     const { toJSON, entries } = value as { toJSON?: () => unknown; entries?: () => [] };
     const pairs = typeof entries === "function" ? Object.fromEntries(entries.call(value)) : null;
     const data: unknown = toJSON?.call(value) ?? pairs ?? { ...value };
-    const kept = masked(data, inner);
+    const kept = this.masked(data, within);
     return kept === data ? value : kept;
-  } catch {
-    // A getter, a toJSON or a proxy has thrown.
-    return unsearched;
   }
-}
 
-function maskedFields(value: object, search: Search): object {
-  const isInLine = search.within === "line";
-  const isInRequest = search.within === "request" || (!isInLine && hasHeaderNames(value));
-  const list = Array.isArray(value) ? (value as unknown[]) : null;
-  // A value follows its name in a list of headers, and in each of a list of pairs.
-  const hasNames = isInRequest || (list?.length === 2 && Array.isArray(search.ancestors.at(-2)));
-  let copy: object | undefined;
-  for (const key of list?.keys() ?? Object.keys(value)) {
-    const part: unknown = Reflect.get(value, key);
-    const label = typeof key === "string" ? key : hasNames && key % 2 === 1 && list?.[key - 1];
-    const name = typeof label === "string" ? label : "";
-    let kept: unknown = REDACTED;
-    if (isInLine) kept = /^err(?:or)?$/.test(name) ? maskErrors(part, true) : masked(part, search);
-    else if (!isSecret(name, part, isInRequest)) {
-      const within = isInRequest || REQUEST_PART.test(name) ? "request" : "error";
-      kept = masked(part, { ...search, within });
+  #fields(value: object, within: Place): object {
+    const isInLine = within === "line";
+    const isInRequest = within === "request" || (!isInLine && hasHeaderNames(value));
+    const list = Array.isArray(value) ? (value as unknown[]) : null;
+    // A value follows its name in a list of headers, and in each of a list of pairs.
+    const hasNames = isInRequest || (list?.length === 2 && Array.isArray(this.#ancestors.at(-2)));
+    let copy: object | undefined;
+    for (const key of list?.keys() ?? Object.keys(value)) {
+      const part: unknown = Reflect.get(value, key);
+      const label = typeof key === "string" ? key : hasNames && key % 2 === 1 && list?.[key - 1];
+      const name = typeof label === "string" ? label : "";
+      let kept: unknown = REDACTED;
+      if (isInLine)
+        kept =
+          name === "err" || name === "error" ? this.#errorInLine(part) : this.masked(part, within);
+      else if (!isSecret(name, part, isInRequest))
+        kept = this.masked(part, isInRequest || REQUEST_PART.test(name) ? "request" : "error");
+      if (!Object.is(kept, part)) Reflect.set((copy ??= list?.slice() ?? { ...value }), key, kept);
     }
-    if (!Object.is(kept, part)) Reflect.set((copy ??= list?.slice() ?? { ...value }), key, kept);
+    return copy ?? value;
   }
-  return copy ?? value;
+
+  #error(error: Error, within: Place): Error {
+    const pick = (from: object, keys: Iterable<string>): object =>
+      Object.fromEntries(
+        [...keys].filter((key) => key in from).map((key) => [key, read(from, key)]),
+      );
+    const [fields, parts] = [pick(error, Object.keys(error)), pick(error, ERROR_PARTS)];
+    const { toJSON } = error as { toJSON?: () => unknown };
+    // The message and the cause come first, because large fields can reach the limit.
+    const all = { ...parts, ...fields };
+    const kept = this.#fields(all, within);
+    const json = toJSON?.call(error);
+    const keptJson = this.masked(json, within);
+    if (kept === all && keptJson === json) return error;
+    // A user's serializer may read what is not enumerable, such as the response of got.
+    const hidden = { ...pick(error, Object.getOwnPropertyNames(error)), ...kept };
+    const copy = errorLike(error, pick(kept, Object.keys(fields)), hidden);
+    return Object.assign(copy, { toJSON: toJSON && (() => keptJson) });
+  }
 }
 
 function isSecret(name: string, value: unknown, isInRequest: boolean): boolean {
   if (!value || value === true) return false;
   const isKey = isInRequest && /(?:key|auth)$/i.test(name);
   return isKey || SECRET_NAME.test(name) || isCredential(name, value, isInRequest);
-}
-
-function maskedError(error: Error, search: Search): Error {
-  const pick = (from: object, keys: Iterable<string>): object =>
-    Object.fromEntries([...keys].filter((key) => key in from).map((key) => [key, read(from, key)]));
-  const [fields, parts] = [pick(error, Object.keys(error)), pick(error, ERROR_PARTS)];
-  const { toJSON } = error as { toJSON?: () => unknown };
-  // The message and the cause come first, because large fields can use up the budget.
-  const all = { ...parts, ...fields };
-  const kept = maskedFields(all, search);
-  const json = toJSON?.call(error);
-  const keptJson = masked(json, search);
-  if (kept === all && keptJson === json) return error;
-  // A user's serializer may read what is not enumerable, such as the response of got.
-  const hidden = { ...pick(error, Object.getOwnPropertyNames(error)), ...kept };
-  const copy = errorLike(error, pick(kept, Object.keys(fields)), hidden);
-  return Object.assign(copy, { toJSON: toJSON && (() => keptJson) });
 }

@@ -421,12 +421,44 @@ describe("an error that a user logs", () => {
 
   test("leaves the other fields alone, and errors without a credential", () => {
     const harmless = Object.assign(new Error("no"), { Authorization: "A1B2", at: new Date(0) });
-    const rows = Array.from({ length: 5000 }, () => ({ token: "mine" }));
-    const logged = maskErrors({ rows, harmless, err: declined() });
-    expect(logged.rows).toBe(rows);
+    const own = Array.from({ length: 5000 }, () => ({ token: "mine" }));
+    const logged = maskErrors({ own, harmless, err: declined() });
+    expect(logged.own).toBe(own);
     expect(logged.harmless).toBe(harmless);
     expect(logged.err).toBeInstanceOf(HttpError);
     expect(dump(logged.err)).not.toContain(TOKEN);
+  });
+
+  const rows = Array.from({ length: 5000 }, (_, id) => ({ value: { id } }));
+
+  test("is found after thousands of other results", () => {
+    const logged = maskErrors({ results: [...rows, { reason: declined() }] });
+    expect(logged.results).toHaveLength(5001);
+    expect(dump(logged.results.at(-1))).not.toContain(TOKEN);
+  });
+
+  test("keeps thousands of rows, and is searched to their end", () => {
+    const harmless = Object.assign(new Error("no"), { rows, page: { nextPageToken: "p2" } });
+    expect(maskErrors(harmless)).toBe(harmless);
+    const last = Object.assign(new Error("no"), { rows: [...rows, { password: PASSWORD }] });
+    expect(maskErrors(last).rows).toEqual([...rows, { password: "[redacted]" }]);
+  });
+
+  test("with a large response does not become a huge line", () => {
+    const data = { rows, file: Buffer.alloc(5_000_000), meta: { page: 1 } };
+    expect(maskErrors(Object.assign(declined(), { data })).data).toEqual({
+      rows: [...rows.slice(0, 1000), "[4000 more items]"],
+      file: "[5000000 bytes]",
+      meta: { page: 1 },
+    });
+  });
+
+  test("is masked among objects that all refer to each other, which alone stay as they are", () => {
+    const nodes: object[] = Array.from({ length: 30 }, () => ({}));
+    for (const node of nodes) Object.assign(node, { peers: [...nodes] });
+    expect(maskErrors(nodes)).toBe(nodes);
+    const line = { result: { reason: declined() } };
+    expect(dump(maskErrors(Object.assign(line, { self: line })))).not.toContain(TOKEN);
   });
 
   test("shows no more than its toJSON does", () => {
