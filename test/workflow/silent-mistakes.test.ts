@@ -9,6 +9,9 @@ type Row = ReturnType<typeof newRow>;
 type Bodies = Record<string, (ctx: Context, input: Row) => Promise<unknown>>;
 
 const child = defineWorkflow({ name: "child", version: 1 }, async (ctx) => ctx.sleep("1h"));
+const tidy = defineWorkflow({ name: "tidy", version: 1 }, async (ctx) =>
+  ctx.sleep("1h").finally(() => ctx.scope("end", (own) => own.sleep("1s"), { shield: true })),
+);
 const newRow = () => ({
   id: 7,
   state: "new",
@@ -27,7 +30,7 @@ async function warningsOf(body: Bodies[string], options: object = {}) {
   );
   const logger = recordingLogger(lines);
   await using runtime = await TestRuntime.open({
-    workflows: [workflow, child],
+    workflows: [workflow, child, tidy],
     logger,
     ...options,
   });
@@ -218,6 +221,32 @@ describe("a child that its parent's end terminates", () => {
         ctx.startChild(child).then(() => ctx.condition(() => true)),
       "a reminder beside a wait": (ctx) => ctx.startChild(child).then(() => ctx.waitForSignal("a")),
     },
+  });
+});
+
+describe.each([0, "30m"] as const)("a child that is cancelled after %s", (pause) => {
+  const cancels =
+    (workflow: typeof child, options = {}, awaits = false) =>
+    async (ctx: Context) => {
+      const started = await ctx.startChild(workflow, undefined, options);
+      await ctx.sleep(pause);
+      await started.cancel();
+      if (awaits) await started.waitForCompletion().catch(() => {});
+    };
+
+  test("warns once if its parent's end cuts off its clean-up", async () => {
+    expect(await warningsOf(cancels(tidy))).toMatchObject([
+      { message: expect.stringContaining("during its clean-up"), fields: { workflowName: "tidy" } },
+    ]);
+  });
+
+  test("does not warn if it has no clean-up, or gets the time for it", async () => {
+    for (const body of [
+      cancels(child),
+      cancels(tidy, {}, true),
+      cancels(tidy, { parentClosePolicy: "cancel" }),
+    ])
+      expect(await warningsOf(body)).toEqual([]);
   });
 });
 

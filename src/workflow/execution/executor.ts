@@ -48,7 +48,7 @@ import { trackUnder } from "./promise-listeners.ts";
 import { Continuation } from "./run-ending.ts";
 import type { RunGuard } from "./run-guard.ts";
 import { RunInspector } from "./run-inspector.ts";
-import { checkConditions } from "./run-mistakes.ts";
+import { checkConditions, checkTermination } from "./run-mistakes.ts";
 import { RunPause } from "./run-pause.ts";
 import type { RunProgress } from "./run-progress.ts";
 import type { Scope } from "./scope.ts";
@@ -199,6 +199,7 @@ export class RunExecutor implements TurnTaker {
   /** Closes the executor because the run has ended. `last` is its last event. */
   close(status: string, last?: RunEvent): void {
     if (this.#state === "closed") return;
+    if (status === "terminated" && last !== undefined) checkTermination(this, last);
     // Compare this node's ending with the committed one only if the function has consumed all events before it, and has not guessed the
     // answer to a marker. Otherwise the two may differ although the code is deterministic.
     const hasSeenAll = last !== undefined && this.consumedThrough >= last.seq - 1;

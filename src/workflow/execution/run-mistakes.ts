@@ -1,9 +1,13 @@
 /** Finds deterministic code that hangs or loses work without an error. It only warns, so it has no effect on a replay. */
+import { isReasonOfParent } from "../../machine/children.ts";
+import type { RunEvent } from "../../model/history-event.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { Scope } from "./scope.ts";
 
 const TERMINATED_CHILD =
   "the function ended without waiting for its child, which is terminated; use ctx.runChild or ctx.startWorkflow, or set parentClosePolicy";
+const CUT_CLEAN_UP =
+  'a cancelled child was terminated during its clean-up, because its parent has ended; await the child, or set parentClosePolicy: "cancel"';
 const IDLE_TIMEOUT =
   "the timeout of a scope cancelled nothing, and the scope still waits; make its calls on the context that its function receives";
 const LOCKED_CONDITION =
@@ -72,4 +76,13 @@ export function checkConditions(executor: RunExecutor): void {
     executor.inspector
       .useMistakes()
       .warn(signals.isLocked ? LOCKED_CONDITION : ENDLESS_CONDITION, { keys });
+}
+
+/** Warns if this last event is the end of a parent that has not waited for the run's clean-up. */
+export function checkTermination(executor: RunExecutor, { command }: RunEvent): void {
+  const { operations, call, isLive } = executor;
+  if (command.type !== "Terminate" || !isReasonOfParent(command.reason) || !isLive) return;
+  const { root } = operations;
+  if (root.cancelledBy !== null && call.ending === null && operations.hasInside(root))
+    executor.inspector.useMistakes().warn(CUT_CLEAN_UP, {});
 }
