@@ -11,6 +11,7 @@ import type { WorkflowRun } from "../api/run.ts";
 import type { StreamOptions, StreamPart } from "../api/streams.ts";
 import type { RunName } from "../model/state/state-keys.ts";
 import { ANSWER_STREAM, keptFrom } from "./conversation.ts";
+import { callsOf, responseIn } from "./tool-calls.ts";
 import { isRefusal } from "./tools.ts";
 import type { UiChunk } from "./ui-chunks.ts";
 import { closeToolCalls, readMessage } from "./ui-message.ts";
@@ -142,6 +143,26 @@ export async function answerOf(
     run: withPrefix(run, kept),
     read: (isOver = () => true) => readMessage(run, { stream: ANSWER_STREAM, message, isOver }),
   };
+}
+
+/** Returns whether a tool may have run for an answer, and the key of its last model step if that has failed. */
+export async function progressOf(
+  answer: Answer,
+): Promise<{ hasCalled: boolean; failedKey: string | null }> {
+  const { parts } = await answer.read();
+  const shown = new Set(parts.map((part) => Object(part).toolCallId));
+  let hasCalled = parts.some(mayHaveRun);
+  let lastKey: string | undefined;
+  let failedKey: string | null = null;
+  for await (const part of answer.run.stream<UiChunk>(ANSWER_STREAM, { follow: false }))
+    if (part.type === "chunk" && part.chunk.type === "start-step") lastKey = part.step;
+  for await (const { type, key, value, hasFailed } of answer.run.history()) {
+    if (type === "Checkpoint" && hasFailed && key === lastKey) failedKey = key;
+    // The message lacks the calls of a model that does not write to the stream.
+    const response = responseIn(value);
+    if (response) hasCalled ||= callsOf(response).some(({ toolCallId }) => !shown.has(toolCallId));
+  }
+  return { hasCalled, failedKey };
 }
 
 /** Describes a run; undefined if it is not stored. */

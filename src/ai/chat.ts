@@ -13,7 +13,15 @@ import { optionsObject } from "../api/options.ts";
 import type { WorkflowRun } from "../api/run.ts";
 import { assertWellFormed } from "../model/base/names.ts";
 import type { RunName } from "../model/state/state-keys.ts";
-import { type Answer, answerOf, attemptOf, keptIds, keptMessage, mayHaveRun } from "./attempts.ts";
+import {
+  type Answer,
+  answerOf,
+  attemptOf,
+  keptIds,
+  keptMessage,
+  mayHaveRun,
+  progressOf,
+} from "./attempts.ts";
 import {
   type ChatStore,
   type ChatTurn,
@@ -169,14 +177,22 @@ class StoredChat implements Chat {
     if (!["running", "failed", "timedOut"].includes(last.status)) return undefined;
     const answer = await this.#answer(last);
     const isOpenFork = last.status === "running" && last.runNumber > 1;
-    if (!isOpenFork && !(await answer.read()).parts.some(mayHaveRun)) return undefined;
+    const { failedKey, hasCalled } = await progressOf(answer);
+    if (!isOpenFork && !hasCalled) return undefined;
     const run = this.#client.getRun(last.workflowId);
     // A fork that has failed before it called a model would fail in the same way again.
     if (last.status !== "running" && (last.runNumber === 1 || (await hasChunks(run)))) {
-      await answer.run.fork({ queued: true, children: "resume" }).catch((error: unknown) => {
-        // Another request has forked it, or the fork is refused.
-        if (Object(error).retryable !== false) throw error;
-      });
+      // The function may have thrown an error of its own, which does not lead to the model's step.
+      const failure =
+        failedKey &&
+        last.status === "failed" &&
+        ({ from: failedKey, afterFailure: "keep" } as const);
+      await answer.run
+        .fork({ ...failure, queued: true, children: "resume" })
+        .catch((error: unknown) => {
+          // Another request has forked it, or the fork is refused.
+          if (Object(error).retryable !== false) throw error;
+        });
     }
     const state = await run.describe();
     if (state.waitingFor !== "blocked")

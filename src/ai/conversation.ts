@@ -46,13 +46,19 @@ export interface AnswerOptions {
     | undefined;
 }
 
+/** What the models of a turn read. */
+export interface Conversation extends ChatTurn, AnswerOptions {
+  /** The start of the answer: the tool calls that it has kept from those which it replaces. */
+  kept?: UIMessage;
+}
+
 /** Name of the stream that carries the answer of a turn. */
 export const ANSWER_STREAM = "answer";
 /** Text of the message that stands for the conversation. */
 export const PLACEHOLDER = "[The stored conversation, which only a model from ai.model() can read]";
 
 /** The turn that a run answers, by its `AgentSupport`. */
-export const turns: WeakMap<object, ChatTurn & AnswerOptions> = new WeakMap();
+export const turns: WeakMap<object, Conversation> = new WeakMap();
 
 /** @throws {InvalidArgumentError} if a method of the store is missing. */
 export function checkStore(store: unknown): asserts store is ChatStore {
@@ -70,16 +76,43 @@ export function storable(message: UIMessage): UIMessage {
   return JSON.parse(JSON.stringify({ ...message, parts }, replace)) as UIMessage;
 }
 
-/** Returns the prompt with the conversation, up to the turn's question, instead of the placeholder. */
+/** Returns the prompt with the conversation, up to the turn's question, instead of the placeholder. The kept tool calls follow the question. */
 export async function withConversation(
-  prompt: ModelCall["prompt"],
-  model: AnyModel,
-  { store, convert, chatId, messageId }: ChatTurn & AnswerOptions,
+  { prompt, tools = [] }: ModelCall,
+  { model, stream }: { model: AnyModel; stream: string | undefined },
+  conversation: Conversation,
   deps: ConvertDependencies,
 ): Promise<ModelCall["prompt"]> {
-  if (!prompt.flatMap(partsOf).some(hasPlaceholder)) return prompt;
-  const { convertToModelMessages, generateText } = await loadSdk();
-  const stored = await store.load(chatId);
+  const { kept, convert } = conversation;
+  const { convertToModelMessages } = await loadSdk();
+  const parts = prompt.flatMap(partsOf);
+  if (parts.some(hasPlaceholder)) {
+    const past = closeToolCalls(await loadMessages(conversation));
+    // The kept calls belong to the SDK's loop. `convert`, and a model that only classifies, may expect the question last.
+    const answer = kept ? past.splice(-1) : [];
+    const continues = stream === ANSWER_STREAM || tools.length > 0;
+    const messages = [
+      ...(await convertStored(past, convert ?? convertToModelMessages, deps)),
+      ...(await convertStored(continues ? answer : [], convertToModelMessages, deps)),
+    ];
+    return replacePlaceholder(prompt, await promptOf(messages, model));
+  }
+  // The program has a prompt of its own, into which it may have loaded the kept calls.
+  const ids = new Set(parts.map((part) => part["toolCallId"]));
+  const isLoaded = kept?.parts.some((part) => "toolCallId" in part && ids.has(part.toolCallId));
+  if (kept === undefined || isLoaded || stream !== ANSWER_STREAM) return prompt;
+  const calls = await promptOf(await convertStored([kept], convertToModelMessages, deps), model);
+  return prompt.toSpliced(prompt.findLastIndex(({ role }) => role === "user") + 1, 0, ...calls);
+}
+
+/** Returns the stored messages up to the question, and then `kept`. */
+async function loadMessages({
+  store,
+  chatId,
+  messageId,
+  kept,
+}: Conversation): Promise<UIMessage[]> {
+  const stored = (await store.load(chatId)).filter(({ id }) => id !== kept?.id);
   const end = stored.findIndex(({ id }) => id === messageId) + 1;
   if (end === 0) {
     const expected = `a message that store.load(${describeValue(chatId)}) returns on every node`;
@@ -89,18 +122,15 @@ export async function withConversation(
       found: describeValue(messageId),
     });
   }
-  const past = closeToolCalls(withKeptCalls(stored, end));
-  // The calls that this answer has kept belong to the SDK's loop. `convert` may expect the question last.
-  const hasKept = stored[end - 1]?.parts.some(keptFrom);
-  const kept = hasKept ? past.splice(past.findLastIndex(({ role }) => role === "user") + 1) : [];
-  const messages = [
-    ...(await convertStored(past, convert ?? convertToModelMessages, deps)),
-    ...(await convertStored(kept, convertToModelMessages, deps)),
-  ];
-  // The SDK does not export its conversion to a provider's prompt, so a stand-in for the model receives the prompt and ends the call.
+  return withKeptCalls(stored, end, kept);
+}
+
+/** The SDK does not export its conversion to a provider's prompt, so a stand-in for the model receives the prompt and ends the call. */
+async function promptOf(messages: ModelMessage[], model: AnyModel): Promise<ModelCall["prompt"]> {
+  const { generateText } = await loadSdk();
   return new Promise((resolve, reject) => {
     const doGenerate = (call: ModelCall): never => {
-      resolve(replacePlaceholder(prompt, call.prompt));
+      resolve(call.prompt);
       throw new Error("the prompt is converted");
     };
     const { specificationVersion, provider, modelId } = model;
@@ -123,11 +153,11 @@ export function keptFrom(part: object): unknown {
 }
 
 /**
- * Returns the messages before `end`, with each kept tool call once. A store has no transactions, so requests from two pages can both keep a
+ * Returns the messages before `end` and then `kept`, with each kept tool call once. A store has no transactions, so requests from two pages can both keep a
  * call, or save it after the other's question.
  */
-function withKeptCalls(stored: readonly UIMessage[], end: number): UIMessage[] {
-  const messages = stored.slice(0, end);
+function withKeptCalls(stored: readonly UIMessage[], end: number, kept?: UIMessage): UIMessage[] {
+  const messages = stored.slice(0, end).concat(kept ?? []);
   const late = stored
     .slice(end)
     .filter(({ role, parts }) => role === "assistant" && parts.some(keptFrom));

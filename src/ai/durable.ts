@@ -232,6 +232,7 @@ class RunAi implements DurableAi {
     this.#shared.turn = answered;
     turns.set(this.#shared.support, answered.conversation);
     const stream = ANSWER_STREAM;
+    this.#shared.uiTools.answerStream = stream;
     let returned: { result: unknown } | undefined;
     try {
       const result = await generate({ messages: [{ role: "user", content: PLACEHOLDER }], stream });
@@ -239,6 +240,7 @@ class RunAi implements DurableAi {
       return result;
     } finally {
       delete this.#shared.turn;
+      this.#shared.uiTools.answerStream = null;
       await this.#saveStep(async (step) => {
         let unapproved: string | undefined;
         await answered.save(step, (name) => {

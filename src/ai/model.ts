@@ -196,7 +196,7 @@ class ModelCalls {
   ): Promise<ModelCall> {
     const turn = turns.get(this.#deps.support);
     const whole = turn
-      ? await withConversation(call.prompt, this.#model, turn, this.#deps)
+      ? await withConversation(call, { model: this.#model, stream: this.#stream }, turn, this.#deps)
       : call.prompt;
     const prompt = await withFiles(whole, {
       supportedUrls: (await model.supportedUrls) ?? {},

@@ -186,3 +186,9 @@ export function asJson(value: unknown, fallback: unknown): unknown {
     return fallback;
   }
 }
+
+/** Returns the value of a history event if it is a model's response with tool calls; otherwise null. */
+export function responseIn(value: unknown): ModelResponse | null {
+  const response = Object(value) as ModelResponse;
+  return Array.isArray(response.verdicts) && Array.isArray(response.content) ? response : null;
+}

@@ -78,6 +78,8 @@ const CHANGED = "The tool was changed or removed after this call, which did not 
 const CHANGED_IN_FLIGHT = "The tool was changed or removed during this call, which may have run.";
 const NOT_STORED =
   "The tool ran successfully, but its result could not be stored. Do not repeat this call.";
+const NOT_IN_CHAT =
+  "the chat does not store this tool's call, so a regeneration or a later turn can repeat it; give its model the stream of ai.answer";
 /** The only field in the result of a step that did not execute, because its input is not approved. */
 const ASK_AGAIN = "raftwork.askAgain";
 
@@ -278,6 +280,10 @@ class ToolCall {
     this.#writer = settings.uiTools.takeCall(settings.name, toolCallId, input);
     this.timeout = abortSignal instanceof AbortSignal ? new ToolTimeout(abortSignal) : null;
     this.isBesideApproval = this.#recorded?.isBesideApproval === true;
+    const { support, uiTools, name, gate, stepOptions } = settings;
+    // Any other tool may only read. An agent within a stored call is covered by that call.
+    const hasEffect = Boolean(gate) || stepOptions?.semantics === "atMostOnce";
+    if (hasEffect && uiTools.isOutsideAnswer) support.warn(NOT_IN_CHAT, { toolName: name });
   }
 
   /**

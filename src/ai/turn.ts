@@ -3,26 +3,23 @@ import { once } from "node:events";
 import type { StepContext, StepOptions, WorkflowContext } from "../api/context.ts";
 import { type LayeredStep, layeredStep } from "../api/interceptors.ts";
 import { answerOf, attemptOf, describe, keptIds, keptParts, withMethod } from "./attempts.ts";
-import { type AnswerOptions, type ChatTurn, storable } from "./conversation.ts";
+import { type Conversation, storable } from "./conversation.ts";
 
 /** The turn that a run answers. */
 export class Turn {
-  /** The conversation that the model reads. It ends with the question, or with the kept tool calls after it. */
-  readonly conversation: ChatTurn & AnswerOptions;
-  readonly #options: ChatTurn & AnswerOptions;
+  readonly conversation: Conversation;
   readonly #context: WorkflowContext;
   #isPrepared = false;
 
-  constructor(context: WorkflowContext, options: ChatTurn & AnswerOptions) {
-    this.conversation = { ...options };
-    this.#options = options;
+  constructor(context: WorkflowContext, conversation: Conversation) {
+    this.conversation = conversation;
     this.#context = context;
   }
 
   /** Cancels a fork whose turn the user has left, and adds the kept tool calls to the conversation. */
   async prepare(step: StepContext): Promise<void> {
     if (this.#isPrepared) return;
-    const { store, chatId } = this.#options;
+    const { store, chatId } = this.conversation;
     const { workflowId, runNumber } = this.#context;
     if (runNumber > 1 && (await this.#isObsolete(step, true))) {
       step.logger.info({ chatId }, "fork cancelled: its chat has a newer question or answer");
@@ -32,16 +29,13 @@ export class Turn {
     }
     const messageId = `${workflowId}-1`;
     const parts = keptParts((await store.load(chatId)).find(({ id }) => id === messageId));
-    // The SDK's loop has the rest of that message.
-    const load = async () =>
-      (await store.load(chatId)).map((one) => (one.id === messageId ? { ...one, parts } : one));
-    if (parts.length > 0) Object.assign(this.conversation, { messageId, store: { load } });
+    if (parts.length > 0) this.conversation.kept = { id: messageId, role: "assistant", parts };
     this.#isPrepared = true;
   }
 
   /** Stores the answer, unless it is empty. */
   async save(step: StepContext, isOver: (toolName: string) => boolean): Promise<void> {
-    const { store, chatId } = this.#options;
+    const { store, chatId } = this.conversation;
     const { runNumber, abortSignal } = this.#context;
     const answer = await answerOf(step.client, this.#context, () => store.load(chatId));
     const message = await answer.read(isOver);
@@ -55,7 +49,7 @@ export class Turn {
 
   /** True if the question is deleted or has another attempt, or if it `mustBeLast` and is not. */
   async #isObsolete({ client }: StepContext, mustBeLast: boolean): Promise<boolean> {
-    const { store, chatId, messageId } = this.#options;
+    const { store, chatId, messageId } = this.conversation;
     const { workflowId, runNumber, abortSignal } = this.#context;
     const stored = await store.load(chatId);
     const at = stored.findIndex(({ id }) => id === messageId);

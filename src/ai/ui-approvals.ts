@@ -6,8 +6,7 @@ import { describeValue } from "../api/options.ts";
 import type { WorkflowRun } from "../api/run.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { OpenApproval } from "./approvals.ts";
-import type { ModelResponse } from "./model-spec.ts";
-import { asJson, callsOf } from "./tool-calls.ts";
+import { asJson, callsOf, responseIn } from "./tool-calls.ts";
 import type { UiChunk } from "./ui-chunks.ts";
 import type { MessageChunks } from "./ui-message.ts";
 
@@ -91,10 +90,10 @@ export class WaitingCalls {
     if (others.length === 0) return [];
     // A tool that the browser answers has no verdict.
     for await (const { value } of this.#run.history?.() ?? []) {
-      const response = Object(value) as ModelResponse;
-      if (!Array.isArray(response.verdicts) || !Array.isArray(response.content)) continue;
+      const response = responseIn(value);
+      if (response === null) continue;
       for (const [at, { toolName }] of callsOf(response).entries())
-        if ("isStep" in Object(response.verdicts[at])) this.#serverTools.add(toolName);
+        if ("isStep" in Object(response.verdicts?.[at])) this.#serverTools.add(toolName);
     }
     return others.filter(({ toolName }) => this.#serverTools.has(toolName));
   }

@@ -22,6 +22,8 @@ const REPAIR = { type: "tool-input-available", isRepair: true };
 /** The tools of one run, and their calls that a streaming model has requested. */
 export class UiTools {
   readonly definitions: Map<string, ToolDefinition> = new Map();
+  /** Set while `ai.answer` generates. */
+  answerStream: string | null = null;
   /** By tool name and call id. The name is null for an invalid call, because `repairToolCall` may change it. */
   readonly #calls = new Map<string, ToolOutputWriter>();
   /** Those of the last response, by stream and call id. */
@@ -50,6 +52,11 @@ export class UiTools {
       this.#calls.set(JSON.stringify([name, toolCallId]), writer);
       last.set(toolCallId, writer);
     }
+  }
+
+  /** True if a chat is being answered, and the last response in its stream has called no tool. */
+  get isOutsideAnswer(): boolean {
+    return this.answerStream !== null && !this.#lastCalls.get(this.answerStream)?.size;
   }
 
   lastCall(stream: string | undefined, toolCallId: unknown): ToolOutputWriter | undefined {

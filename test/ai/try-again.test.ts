@@ -23,7 +23,15 @@ async function* endless() {
 
 async function open(
   sdk,
-  { tool, approval = { refund: true }, settings, after, convert, timeout } = {},
+  {
+    tool,
+    approval = { refund: true },
+    settings,
+    after,
+    convert,
+    timeout,
+    around = (generate) => generate(),
+  } = {},
 ) {
   const rows = new Map();
   const write = vi.fn();
@@ -40,13 +48,18 @@ async function open(
       async (ctx, turn: ChatTurn) => {
         const answer = (ai) =>
           ai.answer(turn, { store, convert }, ({ messages, stream }) =>
-            sdk.ai.generateText({
-              model: ai.model(scriptedModel(script), { stream, name }),
-              tools: ai.tools({ refund: { ...recording(paid), ...tool } }, { approval }),
-              stopWhen: sdk.ai.isStepCount(9),
-              messages,
-              ...settings,
-            }),
+            around(
+              (own) =>
+                sdk.ai.generateText({
+                  model: ai.model(scriptedModel(script), { stream, name }),
+                  tools: ai.tools({ refund: { ...recording(paid), ...tool } }, { approval }),
+                  stopWhen: sdk.ai.isStepCount(9),
+                  messages,
+                  ...settings,
+                  ...own,
+                }),
+              ai,
+            ),
           );
         const ai = durable(ctx);
         await (timeout
@@ -145,6 +158,72 @@ describe.each(SDKS)("$name", (sdk) => {
     await pay("Paid.");
     await page.regenerate();
     await check();
+  });
+
+  test("a model with a prompt of its own reads the kept calls", async () => {
+    const { page, pay, check } = await open(sdk, {
+      settings: { messages: undefined, prompt: "refund" },
+    });
+    await pay("Paid.");
+    await page.regenerate();
+    await check();
+  });
+
+  test("a model that only classifies the question gets no kept calls", async () => {
+    const classify = vi.fn(() => ({ text: "billing" }));
+    const around = async (generate, ai) => {
+      await generate({ model: ai.model(scriptedModel(classify)), tools: {} });
+      await generate();
+    };
+    const { page, pay, check } = await open(sdk, { around });
+    await pay("Paid.");
+    await page.regenerate();
+    await check();
+    expect(classify.mock.calls.map(([{ prompt }]) => prompt.length)).toEqual([1, 1]);
+  });
+
+  test("trying again resumes a turn that has replaced the model's error with its own", async () => {
+    const around = (generate) => generate().catch(() => Promise.reject(new Error("sorry")));
+    const { page, pay, check } = await open(sdk, { around });
+    await pay();
+    await page.regenerate();
+    await check();
+  });
+
+  describe("a tool that a model without the stream calls", () => {
+    const around = async (generate, ai) => {
+      await generate({ model: ai.model(scriptedModel(support)) });
+      await generate({ messages: [{ role: "user", content: "hello" }] });
+    };
+    const warnings = (logs) => logs.filter(({ message }) => message.includes("does not store"));
+
+    test("is not repeated by trying again", async () => {
+      const { page, script, paid, logs } = await open(sdk, { around, approval: {} });
+      script.mockReturnValueOnce({ text: broken() });
+      await page.sendMessage({ text: "refund" });
+      await page.regenerate();
+      expect([page.screen, paid.length, warnings(logs)]).toEqual(["Hello there.", 1, []]);
+    });
+
+    test.each([
+      { what: "can need approval", around, approval: { refund: () => false }, count: 1 },
+      { what: "must run at most once", around, approval: {}, tool: { _meta: {} }, count: 1 },
+      {
+        what: "belongs to an agent within a stored call",
+        around: (generate, ai) => {
+          const execute = async () =>
+            (await generate({ model: ai.model(scriptedModel(support)) })).text;
+          const tools = ai.tools({ ask: { ...recording([]), execute } }, { steps: { ask: false } });
+          return generate({ tools, messages: [{ role: "user", content: "ask" }] });
+        },
+        approval: { refund: () => false },
+        count: 0,
+      },
+    ])("gets $count warnings if it $what", async (setup) => {
+      const { page, logs, paid } = await open(sdk, setup);
+      await page.sendMessage({ text: "refund" });
+      expect([paid.length, warnings(logs).length]).toEqual([1, setup.count]);
+    });
   });
 
   test("an edit shortens a result that may be too long for the model", async () => {
