@@ -93,6 +93,16 @@ export function keptParts(message: UIMessage | undefined): Part[] {
   return throughStep(message?.parts ?? [], keptFrom);
 }
 
+/** Like `keptParts`, for a store that drops `callProviderMetadata`: a call is kept if the run has not made it. */
+async function unmarkedParts(message: UIMessage | undefined, run: WorkflowRun): Promise<Part[]> {
+  if (!message?.parts.some(mayHaveRun)) return [];
+  const own = new Set<unknown>();
+  for await (const part of run.stream<UiChunk>(ANSWER_STREAM, { follow: false }))
+    if (part.type === "chunk" && part.chunk.type.startsWith("tool-input-"))
+      own.add(part.chunk["toolCallId"]);
+  return throughStep(message.parts, (part) => "toolCallId" in part && !own.has(part.toolCallId));
+}
+
 /** Returns the parts up to the end of the last model response that has a match. */
 function throughStep(parts: Part[], matches: (part: Part) => unknown): Part[] {
   const last = parts.findLastIndex(matches);
@@ -105,6 +115,8 @@ export interface Answer {
   readonly messageId: string;
   /** The ids that its forks would give to messages of their own. */
   readonly forkIds: readonly string[];
+  /** The parts with which it has started. */
+  readonly kept: Part[];
   /** The run, with the whole answer in its stream. */
   readonly run: WorkflowRun;
   /** Returns the message so far. `isOver` is that of `readMessage`. */
@@ -131,15 +143,17 @@ export async function answerOf(
     earlier = [...(await finishedParts(runAt(first))), ...earlier];
   }
   const messageId = `${workflowId}-${first}`;
-  const stored = attemptOf(workflowId) > 1 ? await load() : [];
-  const parts = keptParts(stored.find(({ id }) => id === messageId));
-  const message: UIMessage = { id: messageId, role: "assistant", parts };
+  const stored = attemptOf(workflowId) > 1 && first === 1 ? await load() : [];
   const run = withPrefix(runAt(runNumber), earlier);
+  const saved = stored.find(({ id }) => id === messageId);
+  const parts = saved?.parts.some(keptFrom) ? keptParts(saved) : await unmarkedParts(saved, run);
+  const message: UIMessage = { id: messageId, role: "assistant", parts };
   const chunks = parts.length === 0 ? [] : [...parts.flatMap(chunksOfPart), FINISH];
   const kept = chunks.map((chunk) => ({ type: "chunk", offset: 0, step: "kept", chunk }) as const);
   return {
     messageId,
     forkIds,
+    kept: parts,
     run: withPrefix(run, kept),
     read: (isOver = () => true) => readMessage(run, { stream: ANSWER_STREAM, message, isOver }),
   };

@@ -28,7 +28,11 @@ export class Turn {
       step.abortSignal.throwIfAborted();
     }
     const messageId = `${workflowId}-1`;
-    const parts = keptParts((await store.load(chatId)).find(({ id }) => id === messageId));
+    const stored = await store.load(chatId);
+    // The marks also serve a fork whose first run is deleted.
+    const marked = keptParts(stored.find(({ id }) => id === messageId));
+    const parts =
+      marked.length > 0 ? marked : (await answerOf(step.client, this.#context, () => stored)).kept;
     if (parts.length > 0) this.conversation.kept = { id: messageId, role: "assistant", parts };
     this.#isPrepared = true;
   }

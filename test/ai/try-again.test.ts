@@ -226,6 +226,24 @@ describe.each(SDKS)("$name", (sdk) => {
     });
   });
 
+  test("a store that drops the providers' metadata keeps a payment", async () => {
+    const { page, pay, check, store, script } = await open(sdk);
+    const { save } = store;
+    store.save = (chatId, { parts, ...message }) =>
+      save(chatId, {
+        ...message,
+        parts: parts.map(({ callProviderMetadata: _, ...part }) => part),
+      });
+    await pay("Paid.", "refund; refund");
+    await page.regenerate();
+    script.mockReturnValueOnce({ text: broken() });
+    await page.decide(true);
+    for (const _round of [1, 2]) {
+      await page.regenerate();
+      await check(["refund; refund", PAID + WHOLE], 2);
+    }
+  });
+
   test("an edit shortens a result that may be too long for the model", async () => {
     const { page, pay, script } = await open(sdk, {
       tool: { execute: () => "row ".repeat(50_000) },
