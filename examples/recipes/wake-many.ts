@@ -9,17 +9,19 @@ import { defineWorkflow, RunEndedError, WorkflowRuntime } from "raftwork";
 export const preorder = defineWorkflow(
   { name: "preorder", version: 1 },
   async (ctx, product: string) => {
-    let isSignalled = false;
+    const state = { isSignalled: false };
     ctx.onSignal("released", () => {
-      isSignalled = true;
+      state.isSignalled = true;
     });
     // In this order, either the release finds this run, or this run finds the release.
     await ctx.setAttributes({ awaits: product });
     const releases = await ctx.step("check", ({ client }) =>
       client.countRuns({ workflowId: `release-${product}` }),
     );
-    await ctx.condition(() => releases > 0 || isSignalled);
+    await ctx.condition(() => releases > 0 || state.isSignalled);
     await ctx.step("ship", () => console.log(`shipped ${ctx.workflowId}`));
+    // A signal may arrive as the run ends. As part of the result, it is not reported as lost.
+    return state;
   },
 );
 

@@ -134,6 +134,24 @@ test("wake-many: orders before, during and after a release ship, although all no
   expect(printed().toSorted()).toEqual([...before, ...during, "after"].toSorted());
 });
 
+test("wake-many: a signal that arrives just as its order has shipped causes no warning", async () => {
+  const { preorder, release } = await load("wake-many");
+  const lines: LogLine[] = [];
+  await using cluster = await TestCluster.open({
+    workflows: [preorder, release],
+    seed: 1,
+    logger: recordingLogger(lines),
+  });
+  await cluster.runWorkflow(release, "atlas", { workflowId: "release-atlas" });
+  for (const [delayMs, workflowId] of names(20, "late").entries()) {
+    const run = await cluster.startWorkflow(preorder, "atlas", { workflowId });
+    await cluster.sleep(delayMs);
+    await Promise.allSettled([run.signal("released"), run.waitForCompletion()]);
+  }
+  expect(printed()).toHaveLength(20);
+  expect(lines.filter(({ level }) => level === "warn")).toEqual([]);
+});
+
 describe("move-start", () => {
   test.each([1, 5, -1])(
     "a burst of moves from day 3 to day %d sends the last text then",
