@@ -232,7 +232,7 @@ describe.each(SDKS)("$name", (sdk) => {
     store.save = (chatId, { parts, ...message }) =>
       save(chatId, {
         ...message,
-        parts: parts.map(({ callProviderMetadata: _, ...part }) => part),
+        parts: parts.map((part) => ({ ...part, callProviderMetadata: undefined })),
       });
     await pay("Paid.", "refund; refund");
     await page.regenerate();

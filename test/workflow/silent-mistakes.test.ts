@@ -9,9 +9,13 @@ type Row = ReturnType<typeof newRow>;
 type Bodies = Record<string, (ctx: Context, input: Row) => Promise<unknown>>;
 
 const child = defineWorkflow({ name: "child", version: 1 }, async (ctx) => ctx.sleep("1h"));
-const tidy = defineWorkflow({ name: "tidy", version: 1 }, async (ctx) =>
-  ctx.sleep("1h").finally(() => ctx.scope("end", (own) => own.sleep("1s"), { shield: true })),
-);
+const tidy = defineWorkflow({ name: "tidy", version: 1 }, async (ctx) => {
+  try {
+    await ctx.sleep("1h");
+  } finally {
+    await ctx.scope("end", (own) => own.sleep("1s"), { shield: true });
+  }
+});
 const newRow = () => ({
   id: 7,
   state: "new",
