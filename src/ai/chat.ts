@@ -123,8 +123,7 @@ class StoredChat implements Chat {
     const isLast = later.every(({ role }) => role !== "user");
     // The server may have died after it had saved the kept tool calls.
     const isReplaced =
-      !isDeepStrictEqual(stored.parts, message.parts) ||
-      later.some(({ id }) => id === `${workflowId}-1`);
+      !isUnedited(stored, message) || later.some(({ id }) => id === `${workflowId}-1`);
     if (trigger === "regenerate-message" || isReplaced) {
       const resumed = run && isLast && !isReplaced && (await this.#tryAgain(run));
       return resumed ? this.#respond(resumed) : this.#ask(message, workflowId, true);
@@ -224,7 +223,7 @@ class StoredChat implements Chat {
     const [stored, ...later] = await this.#from(question.id);
     // A concurrent request has done it.
     if ((await this.#find({ messageId: question.id }))[0]?.workflowId === workflowId) return;
-    const unchanged = isDeepStrictEqual(stored?.parts, question.parts) ? later[0]?.id : undefined;
+    const unchanged = stored && isUnedited(stored, question) ? later[0]?.id : undefined;
     const kept = keptMessage(`${workflowId}-1`, later, unchanged);
     if (kept.parts.length > 0) await this.#store.save(chatId, kept);
     for (const { id } of later) if (id !== kept.id) await this.#store.delete(chatId, id);
@@ -289,6 +288,11 @@ class StoredChat implements Chat {
     };
     await Promise.all(runs.filter(({ workflowId }) => !exceptIds.includes(workflowId)).map(stop));
   }
+}
+
+/** Compares as JSON, because a store that maps columns to fields may return undefined ones. */
+function isUnedited(stored: UIMessage, posted: UIMessage): boolean {
+  return isDeepStrictEqual(storable(stored).parts, posted.parts);
 }
 
 function callsIn(messages: readonly UIMessage[]) {
