@@ -180,7 +180,9 @@ const CHECKS: Readonly<Record<string, Check>> = {
         site.sagas.some((saga) => sagas.get(saga) === "undoFailed") ||
         /SagaFailed/.test(JSON.stringify(run.history.at(-1)?.value ?? null));
       const isNode = site.sagas[0] === run.workflowId;
-      if (isNode || hasUncaughtUndoFailure ? run.status !== "failed" : !isThrown)
+      const isHidden = isNode || hasUncaughtUndoFailure ? run.status !== "failed" : !isThrown;
+      // A run that is cut throws nothing, and needs attention only until a fork has repaired it.
+      if (isHidden && !(isMadeUpFor && facts.isCut(run)))
         problems.push(`${site.path} stands, and ${runName(run)} is ${run.status}`);
       if (problems.length === 0 || facts.reportsCut(run)) continue;
       if (!facts.excuses("a fork was blocked before its clean-up", facts.isBlocked(run)))

@@ -68,6 +68,7 @@ for (const [seed, name] of [
   [802_361, "the fork of a blocked fork owes the compensation that neither has retried"],
   [870_019, "a step that says repeat runs again if a fork has thrown after only kept results"],
   [871_673, "a fork repeats error handling that had no answer with its old key"],
+  [872_509, "a fork repeats the compensation that failed just before its source was terminated"],
   [1_101_604, "a step that says repeat runs again if a fork has copied it and then thrown"],
   [1_204_728, "a fork drops a cancelled update whose sender saw only the end of the run"],
   [1_207_859, "a debounced run that has started takes no input, even before its step"],
