@@ -23,6 +23,11 @@ describe("clusters of whole nodes", () => {
     expect(result.summary.deleted.byCount).toBeGreaterThan(0);
   });
 
+  slowTest("come together if one is still closing when the faults end (SEED=870108)", async () => {
+    const result = await runHostSeed({ seed: 870_108 });
+    expect(result.isGood ? "" : result.report).toBe("");
+  });
+
   slowTest("a seed is deterministic", async () => {
     const run = (): Promise<unknown> => withoutStacks(() => runHostSeed({ seed: 12 }));
     const one = await run();

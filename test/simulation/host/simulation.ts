@@ -216,12 +216,12 @@ export class HostSimulation {
   #isTogether(): boolean {
     const { oracle, plan } = this.world;
     const { members } = oracle.members();
-    return this.#cluster.wanted.every(({ boot, nodeId, runtime }) => {
+    return this.#cluster.wanted.every(({ boot, nodeId, isUp }) => {
       const own = members.find((member) => member.nodeId === nodeId);
       const { voters = [], learners = [] } = boot?.replica?.status()?.confState ?? {};
       const settled = voters.length === plan.voters.votersMax ? [...voters, ...learners] : voters;
       const hasRole = own !== undefined && settled.includes(own.replicaId);
-      return runtime !== null && hasRole && boot?.check?.applied === oracle.lastIndex;
+      return isUp && hasRole && boot?.check?.applied === oracle.lastIndex;
     });
   }
 
