@@ -65,6 +65,16 @@ describeModes(withQuickCluster(MODES, "signals alone"), (mode, test) => {
     });
   }
 
+  test("signals that arrive in the millisecond of the start count towards the suggestion", async () => {
+    const batcher = defineWorkflow({ name: "batcher", version: 1 }, async (ctx) =>
+      ctx.condition(() => ctx.history.continueAsNewSuggested, { timeout: "1m" }),
+    );
+    await using runtime = await open([batcher], LIMIT);
+    const run = await runtime.startWorkflow(batcher);
+    await Promise.allSettled(range(35).map((event) => run.signal("event", event)));
+    expect(await run.waitForCompletion()).toBe(true);
+  });
+
   for (const [limit, bytes] of [
     [LIMIT, 0],
     [{ historyBytesMax: 300_000 }, 10_000],

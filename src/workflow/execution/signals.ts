@@ -15,6 +15,7 @@
 import { InvalidArgumentError } from "../../errors/index.ts";
 import type { HistorySize } from "../../model/base/limits.ts";
 import type { ReplayRules } from "../../model/base/replay-rules.ts";
+import type { Signal } from "../../model/commands/command.ts";
 import { invariant } from "../../util/assert.ts";
 import { ownCopy } from "../../util/slab.ts";
 import { SmallMap } from "../../util/small-map.ts";
@@ -29,8 +30,6 @@ export interface EventPosition {
   readonly behind: number;
   /** Size of the event in the history, from which `backlog` computes how much a continuation would carry over. */
   readonly bytes?: number | undefined;
-  /** True for a message that the run has had from its start, as are those that a continuation carries over. */
-  readonly isInherited?: boolean | undefined;
   /**
    * The stored field of a Cancel: events from this seq on were deferred, and reach the function only with it. Unrelated to held clusters.
    */
@@ -164,13 +163,13 @@ export class Signals {
 
   /** Receives the next signal of the history. Returns the wait that it settles, if any. */
   receive(
-    signal: Pick<ReceivedSignal, "name" | "payload" | "keepId">,
+    signal: Pick<Signal, "name" | "payload" | "keepId" | "isInherited">,
     place: EventPosition,
   ): Operation | null {
     const { name, payload, keepId } = signal;
     const box = this.#box(name);
     const received = { name, payload, keepId, ...place, ...this.#count(box) };
-    if (place.isInherited === true) box.inherited += 1;
+    if (signal.isInherited === true) box.inherited += 1;
     if (this.#deliverToHandler(box, received)) return null;
     const wait = this.decision === null ? nextWait(box) : undefined;
     if (wait === undefined) box.buffered.push(copyForBuffer(received));

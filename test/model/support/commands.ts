@@ -385,6 +385,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
       type: fc.constant("Signal" as const),
       ...message,
       withStart: fc.constant(true),
+      isInherited: fc.constant(true),
       callId: message.requestId,
     },
     { requiredKeys: [...MESSAGE] },
