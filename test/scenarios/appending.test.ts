@@ -72,6 +72,28 @@ describeModes(CALL_MODES, (mode, test) => {
     ]);
   });
 
+  test("append: a query finds dates by identity, and never gets those of another query", async () => {
+    const seen: Date[] = [];
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      const bids = await ctx.replicatedVar<{ at: Date }[]>("bids", []);
+      const days = await ctx.replicatedVar<Date[]>("days", []);
+      await bids.append({ at: new Date(1) }, { at: new Date(2) });
+      await days.append(new Date(1), new Date(2));
+      ctx.onQuery("find", () => {
+        const [{ at }, day] = [bids.value[1], days.value[1]];
+        seen.push(at, day);
+        return [bids.value.findIndex((bid) => bid.at === at), days.value.indexOf(day)];
+      });
+      await ctx.waitForSignal("end");
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const run = await runtime.startWorkflow(workflow);
+    await runtime.sleep("1m");
+    expect(await run.query("find")).toEqual([1, 1]);
+    await run.query("find");
+    expect(new Set(seen).size).toBe(seen.length);
+  });
+
   test("a step that clones a variable with a function that refuses a lazy copy succeeds at its retry", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const dates = Array.from({ length: 200 }, (_, time) => new Date(time));

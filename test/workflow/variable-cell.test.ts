@@ -41,6 +41,7 @@ function openCell(rules = REPLAY_RULES, isInTurn = () => false) {
     grew: () => {},
     enter: () => {},
     isInTurn,
+    queryNumber: () => null,
     hasFailedClone: () => false,
     lostChange,
     assign: (work, hooks) => Promise.resolve(made.push({ work, hooks })),

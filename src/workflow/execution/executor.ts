@@ -344,6 +344,7 @@ export class RunExecutor implements TurnTaker {
   callBetweenTurns<T>(read: () => T): T {
     const before = this.#state;
     this.#state = "querying";
+    this.queries.calls += 1;
     try {
       return detached(read);
     } finally {

@@ -43,6 +43,8 @@ export const QUERY_NEXT_RUN: Uint8Array = new Uint8Array(0);
 
 /** The query handlers of one run on this node. */
 export class Queries {
+  /** Counts the calls between turns, also those of validators. Each gets its own dates from a variable. */
+  calls = 0;
   readonly #handlers = new SmallMap<QueryHandler>();
 
   /** Names that have a handler, in alphabetical order. */

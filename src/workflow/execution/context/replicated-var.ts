@@ -307,6 +307,7 @@ export function openVariable<T>(
       executor.enter(call);
     },
     isInTurn: () => executor.state === "turn" || executor.state === "evaluating",
+    queryNumber: () => (executor.state === "querying" ? executor.queries.calls : null),
     hasFailedClone: () => executor.operations.hasFailedClone === true,
     assign: (work, hooks) => {
       executor.continuation.assigned(name);

@@ -17,7 +17,7 @@ class Unshared {
   readonly keys: (string | number)[] | null;
   /** Number of fields and items that a copy takes. */
   size: number;
-  /** The last result of `sharedDate`. */
+  /** The function's copy of a date. */
   shared: Date | undefined;
   /** The form with getters that an item of a list has. */
   sealed: object | undefined;
@@ -78,10 +78,10 @@ function isDate(template: unknown): template is Unshared {
   return template instanceof Unshared && types.isDate(template.source);
 }
 
-/** Returns the function's copy of a date, which is the same until the function changes it. */
-function sharedDate(template: Unshared): Date {
+/** Returns a reader's copy of a date, or a new one if it has none or has changed it. */
+function unchangedDate(template: Unshared, copy?: Date): Date {
   const time = (template.source as unknown as Date).getTime();
-  return template.shared?.getTime() === time ? template.shared : (template.shared = new Date(time));
+  return copy?.getTime() === time ? copy : new Date(time);
 }
 
 /** True if dates are the only unshared parts of a template. */
@@ -100,6 +100,8 @@ const INSPECTION = {
 export interface Readers {
   /** Returns true in the function, its handlers and its conditions; false in a step or a query. */
   readonly isInTurn: () => boolean;
+  /** Identifies the running call of a query or validator. Returns null in other code. */
+  readonly queryNumber: () => number | null;
   /** Called when a reader changes a date, and then reads it from the same item of a list again. */
   readonly lostChange: () => void;
 }
@@ -107,7 +109,7 @@ export interface Readers {
 /**
  * The template of a list that grows. All reads share its items, also those with dates, because code scans such a list after each append
  * and compares the items of different reads. So each date in an item is a getter. The function gets the same date each time, so that it
- * can compare dates too, and a step or a query gets a new one.
+ * can compare dates too, and so does each query. A step always gets a new one, because nothing tells parallel steps apart.
  */
 export class ListTemplate {
   readonly #items = new Unshared([], [], 1);
@@ -117,6 +119,8 @@ export class ListTemplate {
   /** The result of all reads while every item is shared. */
   #frozen: unknown = null;
   #reads = 0;
+  /** The dates of the latest query. */
+  #query: { readonly number: number; readonly dates: Map<Unshared, Date> } | null = null;
 
   constructor(readers: Readers) {
     this.#readers = readers;
@@ -136,11 +140,24 @@ export class ListTemplate {
   read(isLazy: boolean): unknown {
     this.#reads += 1;
     // Not lazy, or a query that looks at the function's copy would decide which dates that has.
-    if (this.#hasDates && this.#readers.isInTurn())
-      return read(this.#items, false, (item) => (isDate(item) ? sharedDate(item) : readAll(item)));
+    if (this.#hasDates && (this.#readers.isInTurn() || this.#readers.queryNumber() !== null))
+      return read(this.#items, false, (item) =>
+        isDate(item) ? this.#dateOf(item) : readAll(item),
+      );
     return this.#items.keys?.length
       ? read(this.#items, isLazy)
       : (this.#frozen ??= readAll(this.#items));
+  }
+
+  #dateOf(template: Unshared): Date {
+    if (this.#readers.isInTurn())
+      return (template.shared = unchangedDate(template, template.shared));
+    const number = this.#readers.queryNumber();
+    if (number === null) return unchangedDate(template);
+    if (this.#query?.number !== number) this.#query = { number, dates: new Map() };
+    const date = unchangedDate(template, this.#query.dates.get(template));
+    this.#query.dates.set(template, date);
+    return date;
   }
 
   #sealed({ source, keys }: Unshared): object {
@@ -165,7 +182,7 @@ export class ListTemplate {
         this.#readers.lostChange();
       reads = this.#reads;
       previous = last;
-      return (last = this.#readers.isInTurn() ? sharedDate(template) : new Date(time));
+      return (last = this.#dateOf(template));
     };
   }
 }
