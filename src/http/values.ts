@@ -117,7 +117,8 @@ export const HIDDEN_MESSAGE = "The message is hidden";
 
 /** A replacer for `JSON.stringify` that hides the messages of errors in the descriptions of runs and schedules. */
 export function withoutMessages(field: string, value: unknown): unknown {
-  if (field === "dismissal" && value) return { ...value, reason: "" };
+  if (field === "dismissal" && value && Object.hasOwn(value, "reason"))
+    return { ...value, reason: "" };
   if (typeof value !== "string") return value;
   if (field === "standing" && /^Failed after [^:]*, dismissed: /.test(value))
     return value.split(":")[0];

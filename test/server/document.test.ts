@@ -24,6 +24,11 @@ test("the document is valid OpenAPI 3.1 and has every route", async () => {
   expect(documented.toSorted()).toEqual(known.toSorted());
 });
 
+test("hiding values does not change the document", async () => {
+  await using served = await openServed([], { auth: { anonymous: "read" }, values: "hidden" });
+  expect((await served.get("/openapi.json")).body).toEqual(await apiDocument(ROUTES));
+});
+
 test("operations have unique ids, and all that operate on runs name the header idempotency-key", async () => {
   const { paths } = await apiDocument(ROUTES);
   const operations = Object.values(paths).flatMap((methods) => Object.values(methods)) as {
