@@ -6,8 +6,8 @@ const shared = {
   instances: 2,
   wait_ready: true,
   listen_timeout: 60_000,
-  // Must be above the workers' `drain`. By default, PM2 kills after 1.6 s.
-  kill_timeout: 25_000,
+  // Must be above `requestDrainMs` plus `drain`. By default, PM2 kills after 1.6 s.
+  kill_timeout: 35_000,
 };
 
 module.exports = {
