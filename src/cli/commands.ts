@@ -641,7 +641,7 @@ export function addAuditCommands(raftwork: Command): void {
     });
 }
 
-/** Adds `postgres sql`, for programs that may not create tables. Its statements can be run twice. */
+/** Adds `postgres sql`, for programs that may not create tables. */
 export function addPostgresCommands(raftwork: Command): void {
   const postgres = raftwork.command("postgres").description("prepare a PostgreSQL database");
   postgres
@@ -650,27 +650,9 @@ export function addPostgresCommands(raftwork: Command): void {
     .option("--schema <name>", "schema of the tables", "raftwork")
     .option("--grant <role>", "also grant this database user the privileges that Raftwork needs")
     .action(async (flags: { schema: string; grant?: string }) => {
-      const { checkSchema, quoted } = await import("../postgres/schema.ts");
-      const { stepsSql } = await import("../postgres/transactions.ts");
-      const { LOG_TABLES } = await import("../postgres/tables.ts");
-      const { ARCHIVE_TABLES } = await import("../postgres/archive-table.ts");
-      const { inboxMigrationSql } = await import("../postgres/inbox-table.ts");
-      const schema = quoted(checkSchema("--schema", flags.schema));
-      const log = (LOG_TABLES + ARCHIVE_TABLES)
-        .replaceAll(/^create (unlogged table|table|index) /gm, "$&if not exists ")
-        .replace("create view", "create or replace view");
-      const tables = `${stepsSql(flags.schema)}\n${log.replaceAll("raftwork.", `${schema}.`)}`;
-      process.stdout.write(`create schema if not exists ${schema};\n${tables}`);
-      const role = flags.grant === undefined ? undefined : quoted(flags.grant);
-      process.stdout.write(inboxMigrationSql({ schema, role }));
-      if (role === undefined) return;
-      const names = tables.match(/(?<=table if not exists )\S+/g)?.join(", ");
-      const grants = [
-        `usage on schema ${schema}`,
-        `select, insert, update, delete on ${names}`,
-        `select on ${schema}.ended_runs`,
-      ];
-      for (const one of grants) process.stdout.write(`grant ${one} to ${role};\n`);
+      const { checkSchema } = await import("../postgres/schema.ts");
+      const { migrationSql } = await import("../postgres/migration.ts");
+      process.stdout.write(migrationSql(checkSchema("--schema", flags.schema), flags.grant));
     });
 }
 

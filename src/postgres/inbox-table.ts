@@ -150,27 +150,6 @@ create index if not exists inbox_retry on ${schema}.inbox (retry_at) where retry
 `;
 }
 
-/** Returns one statement that creates the table and grants it to `role`, unless the application has its own `inbox`. Both names are quoted. */
-export function inboxMigrationSql({
-  schema,
-  role,
-}: {
-  schema: string;
-  role: string | undefined;
-}): string {
-  const table = `to_regclass('${schema}.inbox')`;
-  const grant = role ? `grant select, insert, update, delete on ${schema}.inbox to ${role};\n` : "";
-  let quote = "$$";
-  while (grant.includes(quote)) quote = `$_${quote.slice(1)}`;
-  return `do ${quote} begin
-if ${table} is not null and not exists (select from pg_constraint where conname = 'raftwork_inbox_v1' and conrelid = ${table}) then
-  raise notice '${schema}.inbox belongs to the application, so Raftwork has no inbox in this schema';
-  return;
-end if;
-${inboxSql(schema)}${grant}end ${quote};
-`;
-}
-
 /** Returns JSON that a database of any encoding can store. */
 export function asciiJson(value: unknown): string {
   const escaped = (one: string): string => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`;

@@ -675,10 +675,11 @@ describe("the table", () => {
   });
 
   test.each(["psql", "one query"])(
-    "`raftwork postgres sql` leaves an application's own inbox alone, through %s",
+    "`raftwork postgres sql` leaves an application's own inbox and ended_runs alone, through %s",
     async (way) => {
       const role = `${way}'s $$ $_$`;
       await query(url, `create role "${role}"; create table inbox (subject text)`);
+      await query(url, "create table ended_runs (runner text)");
       const cli = fileURLToPath(new URL("../../lib/cli.js", import.meta.url));
       for (const schema of ["public", "flows"]) {
         const args = [cli, "postgres", "sql", "--schema", schema, "--grant", role];
@@ -690,11 +691,12 @@ describe("the table", () => {
           });
         else await query(url, input);
       }
-      const granted = `select name from unnest(array['inbox', 'steps', 'flows.inbox']) name
+      const granted = `select name from unnest(array['inbox', 'ended_runs', 'steps', 'flows.inbox', 'flows.ended_runs']) name
       where has_table_privilege($1, name, 'select, insert, update, delete')`;
       expect(await query(url, granted, [role])).toEqual([
         { name: "steps" },
         { name: "flows.inbox" },
+        { name: "flows.ended_runs" },
       ]);
     },
   );
