@@ -40,7 +40,8 @@ export class Chains {
     // Apply notes in a Cancel which events of its own run the function has not got.
     const asSent = (one: Sent): Uint8Array =>
       encodeCommand(one.type === "Cancel" ? { ...one, heldFrom: undefined } : one);
-    const isSame = Buffer.compare(asSent(next), asSent(command)) === 0;
+    const expected = next.type === "Signal" ? { ...next, isInherited: true } : next;
+    const isSame = Buffer.compare(asSent(expected), asSent(command)) === 0;
     expectRule(isSame, "what was sent goes on in its order", () => `${workflowId} ${seq}`);
   }
 
