@@ -43,6 +43,28 @@ describeModes(withQuickCluster(MODES, "signals alone"), (mode, test) => {
     });
   }
 
+  test("a loop that is sent a signal for each one that it takes does not continue after each", async () => {
+    const inbox = defineWorkflow({ name: "inbox", version: 1 }, async (ctx, done: unknown[]) => {
+      if (done.length === 0) await ctx.waitForSignal("go");
+      do {
+        await ctx.sleep("10s");
+        if (done.push(await ctx.waitForSignal("event")) === 40) return done;
+      } while (!ctx.history.continueAsNewSuggested);
+      return ctx.continueAsNew(done);
+    });
+    await using runtime = await open([inbox], LIMIT);
+    const run = await runtime.startWorkflow(inbox, []);
+    for (const event of range(56)) await run.signal("event", event);
+    await run.signal("go");
+    await runtime.sleep("5s");
+    while ((await run.describe()).status !== "completed") {
+      await run.signal("event").catch((error) => expect(error.code).toBe("ERR_HISTORY_LIMIT"));
+      await runtime.sleep("10s");
+    }
+    expect(await run.waitForCompletion()).toEqual(range(40));
+    expect((await run.describe()).runNumber).toBeLessThan(15);
+  });
+
   for (const takesFirst of [false, true]) {
     test(`a batcher that buffers its signals is told to continue (takes the first: ${takesFirst})`, async () => {
       const batcher = defineWorkflow(
@@ -73,6 +95,22 @@ describeModes(withQuickCluster(MODES, "signals alone"), (mode, test) => {
     const run = await runtime.startWorkflow(batcher);
     await Promise.allSettled(range(35).map((event) => run.signal("event", event)));
     expect(await run.waitForCompletion()).toBe(true);
+  });
+
+  test("a batcher that leaves most of its signals to the next run is still told to continue", async () => {
+    const batcher = defineWorkflow(
+      { name: "batcher", version: 1 },
+      async (ctx, done: unknown[]) => {
+        await ctx.condition(() => ctx.history.continueAsNewSuggested);
+        for (const _ of range(5)) done.push(await ctx.waitForSignal("event"));
+        return done.length === 40 ? done : ctx.continueAsNew(done);
+      },
+    );
+    await using runtime = await open([batcher], LIMIT);
+    const run = await runtime.startWorkflow(batcher, []);
+    for (let event = 0; (await run.describe()).status !== "completed"; event += 1)
+      await run.signal("event", event).then(() => runtime.sleep("5s"));
+    expect(await run.waitForCompletion()).toEqual(range(40));
   });
 
   for (const [limit, bytes] of [

@@ -352,6 +352,7 @@ export class Continuation {
    * Waiting messages (`Signals.backlog`) are subtracted from both the size and the limit, because the next run would inherit them.
    * Otherwise, with a long backlog, each run would handle one message and continue again. The limit is lowered by at most half.
    * Buffered signals are subtracted only if this run has inherited them, because a function may let signals pile up until this is true.
+   * While they do, the limit is lowered by all that it has inherited, or the history could be full first.
    */
   get isSuggested(): boolean {
     const { events, call, signals } = this.#executor;
@@ -361,8 +362,9 @@ export class Continuation {
     if (historyLimitStatus(size, call.historyLimits) === "fine") return false;
     const buffered = call.rules.reportsAllLosses ? "inherited" : "none";
     const carried = signals.backlog(historyBytes * 2 >= historyBytesMax, buffered);
+    const shareMin = buffered === "inherited" && signals.isPilingUp ? 0 : 1 / 2;
     const isHalf = (used: number, limit: number, kept: number): boolean =>
-      limit > 0 && (used - kept) * 2 >= Math.max(limit - kept, limit / 2);
+      limit > 0 && (used - kept) * 2 >= Math.max(limit - kept, limit * shareMin);
     return (
       isHalf(size.historyLength, historyEventsMax, carried.historyLength) ||
       isHalf(historyBytes, historyBytesMax, carried.historyBytes)

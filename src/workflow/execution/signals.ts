@@ -371,6 +371,14 @@ export class Signals {
     return size;
   }
 
+  /** True if the run has inherited signals without a handler, and has received more of them than it has taken. */
+  get isPilingUp(): boolean {
+    let growth = 0;
+    for (const { handler, buffered, inherited } of this.#boxes.values())
+      if (handler === null && inherited > 0) growth += buffered.length - inherited;
+    return growth > 0;
+  }
+
   /** Removes an update that waits for an exclusive handler, or with `isAny` for any. A fork calls it for one that has failed in its source. */
   dropWaiting(requestId: Uint8Array, isAny: boolean): void {
     for (const { kind, handler, buffered } of this.#boxes.values()) {
