@@ -483,6 +483,7 @@ describe("the machine", () => {
 /** Results and effects in a short form. */
 const ALL_THAT_CAN_HAPPEN: readonly string[] = [
   "started",
+  "startDropped",
   "existing",
   "existing by its debounceKey",
   "alreadyRunning",
