@@ -85,9 +85,9 @@ export class ClusterJobs {
     this.#publisher.open();
   }
 
-  /** Whether a replica has told this leader that it can apply nothing. */
+  /** Whether a replica gets no entries from this leader, or has said that it can apply none. */
   isStalled(replicaId: number): boolean {
-    return this.#silent.stalled.includes(replicaId);
+    return this.#silent.isStalled(replicaId);
   }
 
   /** Recomputes the command level that all members know. */
@@ -141,7 +141,7 @@ const DISCONNECTED_CHECKS = 3;
 /** Detects unresponsive nodes of one group while this node leads. */
 class FailureDetector {
   /** The other replicas that report an unresponsive host. */
-  stalled: readonly number[] = [];
+  #stalled: readonly number[] = [];
   /** The replicas whose main thread is blocked. */
   #blocked: readonly number[] = [];
   readonly #options: FailureDetectorOptions;
@@ -167,6 +167,11 @@ class FailureDetector {
     this.#checks.stop();
   }
 
+  isStalled(replicaId: number): boolean {
+    const isSilent = (this.#silent.get(replicaId) ?? 0) >= DISCONNECTED_CHECKS;
+    return isSilent || !this.#options.isConnected(replicaId) || this.#stalled.includes(replicaId);
+  }
+
   #check(): void {
     const { replica, lost, isConnected } = this.#options;
     const status = replica.status();
@@ -174,7 +179,7 @@ class FailureDetector {
     const stalled =
       status?.progress.filter((one) => one.hostSilent === true && one.id !== status.id) ?? [];
     const before = this.#blocked;
-    this.stalled = stalled.map(({ id }) => id);
+    this.#stalled = stalled.map(({ id }) => id);
     this.#blocked = stalled.filter(({ isDiskOnly }) => !isDiskOnly).map(({ id }) => id);
     if (status?.role === "leader") {
       for (const { id, recentlyActive, wasActive } of status.progress) {

@@ -101,6 +101,40 @@ describe("steps on a remote worker", () => {
     expect(steps.callsOfEach()).toEqual(Array.from({ length: 8 }, () => 1));
   });
 
+  test.each([500, 1500])(
+    "are not lost on a worker that returns after %i ms, and answers calls before it gets the log",
+    async (awayMs) => {
+      const steps = await openSteps();
+      const { cluster, leader } = steps;
+      const [node = ""] = steps.others;
+      await steps.run({ count: 2, ms: 1, options: OTHERS }, "warm");
+      await cluster.stop(node);
+      const options = { runOn: { label: `node:${node}` }, semantics: "atMostOnce" } as const;
+      const { ended } = await steps.start({ count: 1, ms: 10, options });
+      await cluster.advance(awayMs);
+      cluster.network.block(node, leader);
+      await cluster.wait(cluster.start(node));
+      await cluster.advance(3000);
+      cluster.network.healAll();
+      await cluster.until(() => steps.calls.length === 3);
+      expect(await cluster.wait(ended)).toMatchObject([{ nodeId: node, attempt: 1 }]);
+    },
+  );
+
+  test("go to other workers while one answers calls but cannot reach the leader", async () => {
+    const steps = await openSteps();
+    const { cluster, leader } = steps;
+    const [node = "", other] = steps.others;
+    await cluster.stop(node);
+    cluster.network.block(node, leader);
+    await cluster.wait(cluster.start(node));
+    await cluster.advance(5000);
+    const { ended } = await steps.start({ count: 8, ms: 10, options: OTHERS });
+    await cluster.until(() => steps.calls.length === 8);
+    const done = await cluster.wait(ended);
+    expect(done).toMatchObject(Array.from({ length: 8 }, () => ({ nodeId: other, attempt: 1 })));
+  });
+
   test("are resent when a response is lost, and started once", async () => {
     const steps = await openSteps();
     const { cluster, leader, others } = steps;

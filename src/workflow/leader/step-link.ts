@@ -20,8 +20,8 @@ export type StepLinkAnswer =
   | { readonly type: "unclear" };
 
 /**
- * Rewrites a worker's answer to say that it is draining, so that the leader assigns it no more steps. Used for a worker with a stalled
- * disk, which would accept steps and never start them.
+ * Rewrites a worker's answer to say that it is draining, so that the leader assigns it no more steps. Used for a worker that cannot
+ * follow the log, which would accept steps and never start them.
  */
 export function asDraining(answer: StepLinkAnswer): StepLinkAnswer {
   if (answer.type !== "answered") return answer;
