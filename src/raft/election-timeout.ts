@@ -3,7 +3,8 @@
  * configured timeout; it grows when nodes wait for processors or are far apart.
  *
  * With the defaults of replica/options.ts, followers replace an unresponsive leader after 8 to 16 ticks (120 to 240 ms). A silence is
- * remembered for 30 to 60 s, and raises the timeout to at most 128 ticks (1.92 s). Large entries can raise it too (`entryDelayTicks`).
+ * remembered for 30 to 60 s, and raises the timeout to at most 128 ticks (1.92 s). So can large entries and saves
+ * (`entryDelayTicks`, `RawNode.expectPause`).
  *
  * Invariants: never below the configured timeout, which leaders rely on without being told; never above the maximum.
  */

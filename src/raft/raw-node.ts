@@ -13,6 +13,7 @@ import { applyConfChange, restoreConfState } from "./membership.ts";
 import { isLocalType, isResponseType, isWellFormed } from "./message-check.ts";
 import { Peer } from "./peer.ts";
 import { collectReady, storageAppendResponse, storageApplyResponse } from "./ready.ts";
+import { broadcastHeartbeat } from "./sending.ts";
 import { type BasicStatus, basicStatusOf, type Status, statusOf } from "./status.ts";
 import { step, tick } from "./step.ts";
 import {
@@ -228,6 +229,17 @@ export class RawNode {
       if (this.#peer.role !== "leader") return;
       this.#peer.roundTicks = ticks;
       this.#peer.adaptiveTimeout.answered(ticks);
+    });
+  }
+
+  /** Tells a leader that its host may be silent for this many ticks. It raises all election timeouts beforehand. */
+  expectPause(ticks: number): void {
+    this.#guarded(() => {
+      const peer = this.#peer;
+      if (peer.role !== "leader") return;
+      const waitTicks = Math.min(ticks, peer.config.electionTicksMax);
+      peer.adaptiveTimeout.answered(waitTicks);
+      broadcastHeartbeat(peer, waitTicks);
     });
   }
 

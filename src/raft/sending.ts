@@ -64,10 +64,10 @@ export function broadcastAppend(peer: Peer): void {
 }
 
 /** Sends heartbeats to all other members, with the position of the newest waiting read. */
-export function broadcastHeartbeat(peer: Peer): void {
+export function broadcastHeartbeat(peer: Peer, waitTicks: number = peer.roundTicks): void {
   const context = peer.reads.heartbeatContext();
   for (const id of peer.tracker.ids) {
-    if (id !== peer.id) sendHeartbeat(peer, id, context, peer.roundTicks);
+    if (id !== peer.id) sendHeartbeat(peer, id, context, waitTicks);
   }
 }
 

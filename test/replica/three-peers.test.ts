@@ -131,6 +131,25 @@ describe.each([11, 12, 13])("three peers (SEED=%d)", (seed) => {
     },
   );
 
+  test.each([0, 30, 1000])(
+    "a leader survives a second of silence only if it has announced a pause (%i ticks)",
+    async (ticks) => {
+      const cluster = new Cluster(seed);
+      const { scheduler } = cluster;
+      for (const id of [1, 2, 3]) await cluster.start(id);
+      const leader = await cluster.leader();
+      const replica = leader.host.replica(GROUP);
+      const term = replica.status()?.term;
+      replica.steer((node) => node.expectPause(ticks));
+      await scheduler.run({ untilMs: scheduler.now() + 5 });
+      cluster.cut.add(cluster.idOf(leader));
+      await scheduler.run({ untilMs: scheduler.now() + 1000 });
+      cluster.cut.clear();
+      await scheduler.run({ untilMs: scheduler.now() + 1000 });
+      expect(replica.status()?.term === term).toBe(ticks > 0);
+    },
+  );
+
   test("a new configuration is written to every disk at once, without waiting for an idle moment", async () => {
     const cluster = new Cluster(seed);
     for (const id of [1, 2, 3]) await cluster.start(id);

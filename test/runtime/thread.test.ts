@@ -404,6 +404,16 @@ describe("the log, seen from the main thread", () => {
     expect(posted()).toEqual(["applied 1", "applied 2"]);
   });
 
+  test("announces a save that could silence the host for an election timeout, and no smaller one", async () => {
+    const { log, posted, turn } = await openLog();
+    for (const rows of [5000, 60_000]) {
+      const keys = Array.from({ length: rows }, (_, at) => `row ${at}`);
+      log.save({ ...save(rows), changes: { keys, values: keys.map(() => null) } });
+    }
+    turn();
+    expect(posted()).toEqual(["save 5000", "expectPause", "save 60000"]);
+  });
+
   describe("with two batches of 32 proposals in flight", () => {
     const tickets = (from: number): number[] => Array.from({ length: 32 }, (_, at) => from + at);
 

@@ -92,6 +92,7 @@ export function notingHost(port: ChannelPort, arrived: Arrived[]): ThreadChannel
   return new ThreadChannel<ToMain, ToHost>(port, {
     posts: {
       propose: note("propose"),
+      expectPause: note("expectPause"),
       applied: note("applied"),
       save: note("save"),
       switched: note("switched"),

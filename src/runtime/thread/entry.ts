@@ -125,6 +125,9 @@ const channel: ThreadChannel<ToMain, ToHost> = new ThreadChannel<ToMain, ToHost>
     applied: (body) => {
       openServer().posts.applied(body);
     },
+    expectPause: (body) => {
+      openServer().posts.expectPause(body);
+    },
     save: (body) => {
       openServer().posts.save(body);
     },

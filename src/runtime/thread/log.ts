@@ -44,6 +44,11 @@ import {
   unpackEvents,
 } from "./records.ts";
 
+/** Rows of a save that the host's thread takes in during one tick, on a loaded machine. It sends no heartbeat meanwhile. */
+const ROWS_PER_TICK = 2000;
+/** A save with more rows, such as a long fork's, can outlast the shortest election timeout. */
+const LARGE_SAVE_ROWS = 16_000;
+
 export interface ThreadLogOptions {
   readonly group: number;
   readonly opened: OpenedHost;
@@ -260,6 +265,10 @@ export class ThreadLog implements ReplicatedLog {
     const saves = this.#saves;
     this.#saves = [];
     for (const change of saves) {
+      // The host has the time that packing takes to warn its followers.
+      const rows = change.changes.keys.length;
+      if (rows > LARGE_SAVE_ROWS)
+        this.#options.channel.post("expectPause", Math.ceil(rows / ROWS_PER_TICK));
       const packed = packSave(change);
       this.#options.channel.post("save", packed, [packed.bytes.buffer, packed.lengths.buffer]);
     }

@@ -77,6 +77,8 @@ export interface ToHost {
     /** `applied` saves the message that would follow. */
     readonly propose: PackedProposals & { readonly applied: AppliedPosition | null };
     readonly applied: AppliedPosition;
+    /** The next save may keep the thread busy for this many ticks. */
+    readonly expectPause: number;
     readonly save: PackedSave;
     /** The main thread reads this generation of the state from now on. */
     readonly switched: number;

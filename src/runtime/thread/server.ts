@@ -134,6 +134,9 @@ export class ThreadServer implements LogSink {
           host.log.applied(position);
         });
       },
+      expectPause: (ticks) => {
+        if (!this.#isStopped) host.replica.steer((node) => node.expectPause(ticks));
+      },
       save: (packed) => {
         if (this.#isStopped) return;
         this.#guarded(() => {
