@@ -46,8 +46,8 @@ import {
 
 /** Rows of a save that the host's thread takes in during one tick, on a loaded machine. It sends no heartbeat meanwhile. */
 const ROWS_PER_TICK = 2000;
-/** A save with more rows, such as a long fork's, can outlast the shortest election timeout. */
-const LARGE_SAVE_ROWS = 16_000;
+/** A save with more rows, such as a long fork's, can outlast the shortest election timeout. Load alone makes none (`SavePace`). */
+const LARGE_SAVE_ROWS = 20_000;
 
 export interface ThreadLogOptions {
   readonly group: number;
