@@ -8,6 +8,7 @@ import {
 } from "../../src/errors/index.ts";
 import { defineGraph } from "../../src/graph/define-graph.ts";
 import { RETENTION } from "../../src/model/base/limits.ts";
+import { encodeStepAssignments } from "../../src/model/commands/step-messages.ts";
 import { decodePayload } from "../../src/model/values/payload-codec.ts";
 import { checkExecution, checkOptions } from "../../src/runtime/options.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
@@ -185,6 +186,24 @@ test("an invalid row of a member's published definitions, read in a timer, does 
   await cluster.wait(new CheckedStore(backend.keyValue, "test").write(none));
   await backend.close();
   await expect(cluster.wait(cluster.start("n1"))).rejects.toThrow(StorageCorruptedError);
+});
+
+test("a leader that was sent its own assignments, with a later term, still finishes a drain", async () => {
+  const job = defineWorkflow({ name: "job", version: 1 }, async (ctx) =>
+    ctx.step("away", () => 1, { runOn: "others" }),
+  );
+  const cluster = await NodeCluster.open({ nodes: ["n1", "n2", "n3"], seed: 1, workflows: [job] });
+  const leader = await cluster.waitForLeader();
+  await cluster.wait(cluster.node(leader).runWorkflow(job));
+  const { group } = cluster.core(leader);
+  const leaderId = group.leaderReplicaId;
+  const names = { group: 1, term: 1000, leaderId, replicaId: (leaderId % 3) + 1 };
+  const empty = { appliedIndex: 0, quote: new Uint8Array(0), contactLeftMs: 0, steps: [] };
+  await group.steps.assigned(encodeStepAssignments({ ...names, ...empty }));
+  const from = cluster.scheduler.now();
+  await cluster.wait(group.drain(5000));
+  expect(cluster.scheduler.now() - from).toBeLessThan(1000);
+  await cluster.close();
 });
 
 /** A node that listens to nobody. */

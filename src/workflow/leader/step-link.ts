@@ -62,6 +62,8 @@ export interface StepDependencies {
   readonly workflowsOf: (nodeId: string) => readonly PublishedWorkflow[];
   /** This node's replica id, while it leads. */
   readonly replicaId: () => number;
+  /** True if this node leads, as that replica. */
+  readonly isItself: (replicaId: number) => boolean;
   readonly appliedIndex: () => number;
   /** Resolves when all entries through an index are applied here. */
   readonly appliedThrough: (index: number) => Promise<void>;

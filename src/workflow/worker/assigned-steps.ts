@@ -55,6 +55,8 @@ interface AssignedStepsOptions extends AttemptDependencies {
   readonly housekeeping: Scheduler;
   /** This node's replica id while it leads. `adopt` needs it, because the node then reports to itself. */
   readonly replicaId: () => number;
+  /** True if this node leads, as that replica. */
+  readonly isItself: (replicaId: number) => boolean;
   /** Resolves when all entries through an index are applied here. */
   readonly appliedThrough: (index: number) => Promise<void>;
   /** Returns the slot of an active run, and starts to hydrate the run if needed. Undefined if this node cannot execute such a run. */
@@ -522,9 +524,9 @@ export class AssignedSteps {
   /** Asks the leader once whether it still needs this draining node. */
   async #mustStay(): Promise<boolean> {
     if (this.#asking === null || this.#drains === 0 || this.#stopped === "over") return false;
-    const { group, link } = this.#options;
+    const { group, link, isItself } = this.#options;
     const { term, leaderId, replicaId } = this.#asking;
-    if (term < this.#term || leaderId === replicaId) return false;
+    if (term < this.#term || leaderId === replicaId || isItself(leaderId)) return false;
     const question = encodeStepReports({ group, replicaId, reports: [] });
     const answer = await link.request(leaderId, "stepReports", question);
     return answer.type === "answered" && answer.payload.length > 0;
