@@ -135,7 +135,7 @@ export class StartWindow {
       await new Promise<void>((admit) => this.#waiting.push({ bytes, admit }));
     try {
       this.#throwIfStopped();
-      const answer = await this.#send(request, bounds);
+      const answer = await this.#send(request, { ...bounds, isPaced: true });
       this.#bytesMax = Math.min(BYTES_MAX, this.#bytesMax + bytes / 8);
       return answer;
     } catch (error) {

@@ -31,6 +31,8 @@ export interface CallBounds {
   readonly term?: number | undefined;
   /** The run whose step makes a start. @defaultValue none */
   readonly caller?: { readonly workflowId: string; readonly runNumber: number } | undefined;
+  /** Lets a start wait briefly while many runs on this node wait for a turn, because each of them takes memory. @defaultValue false */
+  readonly isPaced?: boolean | undefined;
 }
 
 /** Bounds and consistency of a read. */

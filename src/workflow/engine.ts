@@ -218,6 +218,10 @@ export class WorkflowEngine implements ExecutorOwner {
     return this.#turns.afterTurn();
   }
 
+  afterBacklog(): Promise<void> | null {
+    return this.#turns.afterBacklog();
+  }
+
   /**
    * Replays a run if it is blocked on this node. Returns true if the run also has parked or retrying steps, which this method cannot
    * start: the caller must propose a command for that.

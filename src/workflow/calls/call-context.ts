@@ -56,6 +56,7 @@ export interface GroupParts {
   readonly engine: {
     query<T>(run: RunName, question: (executor: RunExecutor) => T): Promise<QueryResult<T>>;
     afterTurn(): Promise<void>;
+    afterBacklog(): Promise<void> | null;
     retry(run: RunName): boolean;
     awaitsStep(run: ActiveRun, key: string): boolean;
     stepsOf(run: RunName): StepsOnNode;

@@ -34,6 +34,9 @@ const SCHEDULED_MAX = 256;
 const BEHIND_EVENTS_MIN = 8;
 /** Least time that a turn counts for, in ms, so that both halves also get turns in virtual time. */
 const TURN_MS_MIN = 0.001;
+/** Number of waiting turns above which bulk starts wait, and the longest time that they do, in ms. */
+const BACKLOG_TURNS = 1000;
+const BACKLOG_WAIT_MS = 1000;
 
 /** Round robin over the runs that have something to consume. */
 export class TurnQueue {
@@ -64,6 +67,8 @@ export class TurnQueue {
   #startedAt = 0;
   /** Number of turns enqueued since `collect`; null outside of a collection. */
   #collected: number | null = null;
+  /** The callers of `afterBacklog`; null if none waits. */
+  #paced: { readonly untilMs: number; readonly resolvers: (() => void)[] } | null = null;
   #stopped = false;
 
   /** An error thrown by a turn is a broken invariant: `onError` stops the node. */
@@ -104,6 +109,14 @@ export class TurnQueue {
     await new Promise<void>((resolve) => {
       this.#scheduler.setImmediate(resolve);
     });
+  }
+
+  /** Resolves when few turns wait, or after `BACKLOG_WAIT_MS`. Returns null if few do now. */
+  afterBacklog(): Promise<void> | null {
+    if (!this.#hasBacklog) return null;
+    this.#paced ??= { untilMs: this.#scheduler.now() + BACKLOG_WAIT_MS, resolvers: [] };
+    const { resolvers } = this.#paced;
+    return new Promise((resolve) => resolvers.push(resolve));
   }
 
   /** Requests one turn. Takers without queued events get theirs in the order of their requests. */
@@ -159,6 +172,18 @@ export class TurnQueue {
     this.#behind = null;
     this.#waiting = [];
     this.#head = 0;
+    this.#maybeResumePaced();
+  }
+
+  get #hasBacklog(): boolean {
+    return this.#waiting.length - this.#head > BACKLOG_TURNS;
+  }
+
+  #maybeResumePaced(): void {
+    const paced = this.#paced;
+    if (paced === null || (this.#hasBacklog && this.#scheduler.now() < paced.untilMs)) return;
+    this.#paced = null;
+    for (const resolve of paced.resolvers) resolve();
   }
 
   /**
@@ -221,6 +246,7 @@ export class TurnQueue {
   readonly #over = (): void => {
     if (this.#behind !== null) this.#countTime();
     this.#current = null;
+    if (this.#paced !== null) this.#maybeResumePaced();
     if (this.#unscheduled > 0 && !this.#stopped) atRoot(this.#schedule, 0);
   };
 
