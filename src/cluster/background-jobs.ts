@@ -85,7 +85,7 @@ export class ClusterJobs {
     this.#publisher.open();
   }
 
-  /** Whether a replica gets no entries from this leader, or has said that it can apply none. */
+  /** Whether a replica has stopped answering this leader, or has said that it can apply nothing. */
   isStalled(replicaId: number): boolean {
     return this.#silent.isStalled(replicaId);
   }
@@ -169,7 +169,7 @@ class FailureDetector {
 
   isStalled(replicaId: number): boolean {
     const isSilent = (this.#silent.get(replicaId) ?? 0) >= DISCONNECTED_CHECKS;
-    return isSilent || !this.#options.isConnected(replicaId) || this.#stalled.includes(replicaId);
+    return isSilent || this.#stalled.includes(replicaId);
   }
 
   #check(): void {
