@@ -42,7 +42,7 @@ class Month {
   readonly #shop = defineShop();
   readonly #days: Days;
   readonly #hasArchive: boolean;
-  /** Every run that an evening's list has had, as last seen. */
+  /** The runs of the evenings' lists, as last seen, until they are found to be deleted. */
   readonly #seen = new Map<string, RunSummary>();
   /** The sizes on each evening, by day. */
   readonly #sizes: { state: Sizes; tables: Sizes }[] = [];
@@ -177,21 +177,24 @@ class Month {
     const early = [...this.#seen.values()].filter(
       (run) => !names.has(nameOf(run)) && !isExpired(run),
     );
-    for (const run of early) this.#seen.delete(nameOf(run));
+    const expired = [...this.#seen.values()].filter(isExpired);
+    for (const run of [...early, ...expired]) this.#seen.delete(nameOf(run));
     if (at.runsMax === undefined)
       expect(early.map(nameOf), `missing runs on day ${day}`).toEqual([]);
-    else expectOldestDeleted(day, { listed, early });
+    else expectOldestDeleted(day, { listed, early, expired });
   }
 }
 
 /** Over the limit, the oldest runs without a retention of their own are deleted early, and no more than needed. Those that need attention stay. */
 function expectOldestDeleted(
   day: number,
-  { listed, early }: Record<"listed" | "early", RunSummary[]>,
+  { listed, early, expired }: Record<"listed" | "early" | "expired", RunSummary[]>,
 ): void {
   const ended = listed.filter(({ closedAt }) => closedAt !== null);
   expect(ended.length, `ended runs on day ${day}`).toBeLessThanOrEqual(LOWERED_RUNS_MAX);
-  if (day <= 31) expect(ended.length, `ended runs on day ${day}`).toBe(LOWERED_RUNS_MAX);
+  // A run that needs attention keeps its place until it expires, which may be after the day's work.
+  const least = LOWERED_RUNS_MAX - expired.filter(({ needsLook }) => needsLook).length;
+  if (day <= 31) expect(ended.length, `ended runs on day ${day}`).toBeGreaterThanOrEqual(least);
   const hasOwn = (run: RunSummary): boolean => run.workflowName in OWN_RETENTION_MS;
   const isSpared = (run: RunSummary): boolean => hasOwn(run) || Boolean(run.needsLook);
   const oldest = Math.min(...ended.filter((run) => !isSpared(run)).map((run) => run.closedAt ?? 0));
