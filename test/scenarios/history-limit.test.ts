@@ -97,20 +97,23 @@ describeModes(withQuickCluster(MODES, "signals alone"), (mode, test) => {
     expect(await run.waitForCompletion()).toBe(true);
   });
 
-  test("a batcher that leaves most of its signals to the next run is still told to continue", async () => {
+  test("a batcher that leaves most of its signals to the next run is told to continue, also after its batch", async () => {
     const batcher = defineWorkflow(
       { name: "batcher", version: 1 },
       async (ctx, done: unknown[]) => {
-        await ctx.condition(() => ctx.history.continueAsNewSuggested);
-        for (const _ of range(5)) done.push(await ctx.waitForSignal("event"));
-        return done.length === 40 ? done : ctx.continueAsNew(done);
+        do {
+          await ctx.condition(() => ctx.history.continueAsNewSuggested);
+          for (const _ of range(5)) done.push(await ctx.waitForSignal("event"));
+          if (done.length === 80) return done;
+        } while (!ctx.history.continueAsNewSuggested);
+        return ctx.continueAsNew(done);
       },
     );
-    await using runtime = await open([batcher], LIMIT);
+    await using runtime = await open([batcher], { historyEventsMax: 200 });
     const run = await runtime.startWorkflow(batcher, []);
     for (let event = 0; (await run.describe()).status !== "completed"; event += 1)
       await run.signal("event", event).then(() => runtime.sleep("5s"));
-    expect(await run.waitForCompletion()).toEqual(range(40));
+    expect(await run.waitForCompletion()).toEqual(range(80));
   });
 
   for (const [limit, bytes] of [

@@ -258,6 +258,8 @@ export class Continuation {
   /** Handler calls that need room in the history: those in progress at `continueAsNew`, and those accepted since while a handler slept. */
   #calls = 0;
   #hasWarned = false;
+  /** True once a condition has seen the suggestion. Other reads do not count, because a query or a logger makes them on one node only. */
+  #wasSuggested = false;
 
   /** Position of the Cancel that has cancelled this run; null if there is none. A graph passes it on to its next run. */
   consumedCancel: EventPosition | null = null;
@@ -353,9 +355,11 @@ export class Continuation {
    * Otherwise, with a long backlog, each run would handle one message and continue again. The limit is lowered by at most half.
    * Buffered signals are subtracted only if this run has inherited them, because a function may let signals pile up until this is true.
    * While they do, the limit is lowered by all that it has inherited, or the history could be full first.
+   * Taking a batch of them ends that, but does not withdraw a suggestion that the function has waited for.
    */
   get isSuggested(): boolean {
-    const { events, call, signals } = this.#executor;
+    if (this.#wasSuggested) return true;
+    const { events, call, signals, state } = this.#executor;
     const { consumedThrough, historyBytes } = events;
     const { historyEventsMax, historyBytesMax } = call.historyLimits;
     const size = { historyLength: consumedThrough + 1, historyBytes };
@@ -365,10 +369,11 @@ export class Continuation {
     const shareMin = buffered === "inherited" && signals.isPilingUp ? 0 : 1 / 2;
     const isHalf = (used: number, limit: number, kept: number): boolean =>
       limit > 0 && (used - kept) * 2 >= Math.max(limit - kept, limit * shareMin);
-    return (
+    const isSuggested =
       isHalf(size.historyLength, historyEventsMax, carried.historyLength) ||
-      isHalf(historyBytes, historyBytesMax, carried.historyBytes)
-    );
+      isHalf(historyBytes, historyBytesMax, carried.historyBytes);
+    if (shareMin === 0 && state === "evaluating") this.#wasSuggested = isSuggested;
+    return isSuggested;
   }
 
   /** True after `continueAsNew`, unless code waits for a signal or a condition. Messages are then deferred, but see `#maybeTakeLate`. */
