@@ -205,6 +205,8 @@ class TermDrain {
       await table.wake([...this.#deployed], free);
     }
     this.#settledKeys.clear();
+    // Rows commit faster than their workflows run. In the table they take no memory.
+    await group.callContext.parts.engine.afterBacklog();
     const byKey = await this.#take();
     const waiting = byKey.size > 0 ? await table.firstWaiting([...byKey.keys()]) : null;
     for (const [key, deliveries] of byKey) {

@@ -306,3 +306,22 @@ test("a test runtime gets the rows that a test has committed", async () => {
   const [run] = await rows.deliver().finally(() => tx.release());
   expect(await run.waitForCompletion()).toEqual(["committed"]);
 });
+
+test("the rows of an import stay in the table while the leader's workflows are behind", async () => {
+  const { open, jobs, pool } = deployment();
+  let [started, begun, aheadMax] = [0, 0, 0];
+  const job = defineWorkflow({ name: "job", version: 1 }, async () => {
+    aheadMax = Math.max(aheadMax, started - (begun += 1));
+    // Stands for a slow function, and takes the same time on any machine.
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 0.3);
+  });
+  const node = await open([job]);
+  node.events.on("workflowStarted", () => void (started += 1));
+  await jobs.startWorkflows(
+    pool,
+    job,
+    range(5000).map(() => ({})),
+  );
+  await expect.poll(() => begun, EVENTUALLY).toBeGreaterThanOrEqual(5000);
+  expect(aheadMax).toBeLessThan(3600);
+});
