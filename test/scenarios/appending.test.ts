@@ -99,7 +99,8 @@ describeModes(CALL_MODES, (mode, test) => {
       const dates = Array.from({ length: 200 }, (_, time) => new Date(time));
       const list = await ctx.replicatedVar("list", dates);
       const clone = () => Array.from({ length: 12 }, () => keptClone(list.value)).length;
-      return ctx.step("clone", clone, { retry: { maximumAttempts: 2 } });
+      // A killed leader takes an attempt with it.
+      return ctx.step("clone", clone, { retry: { maximumAttempts: mode.cluster?.kills ? 4 : 2 } });
     });
     await using runtime = await openIn(mode, [workflow]);
     expect(await runtime.runWorkflow(workflow)).toBe(12);

@@ -6,7 +6,7 @@ import { defineGraph, defineWorkflow, type StepOptions } from "raftwork";
 import { expect } from "vitest";
 import { owedTexts, summarizeStatus } from "../../src/view/status.ts";
 import type { Context } from "../support/workflows.ts";
-import { CALL_MODES, describeModes, openIn } from "./modes.ts";
+import { attempts, CALL_MODES, describeModes, openIn } from "./modes.ts";
 
 const CUT = { needsLook: "saga", owes: "parked", leftParked: ["order#0/undo#0/"] };
 
@@ -98,12 +98,14 @@ describeModes(CALL_MODES, (mode, test) => {
       await using runtime = await openIn(mode, [order, parcel]);
       const run = await runtime.startWorkflow(order, undefined, { runTimeout: "1m" });
       await runtime.sleep("1d");
+      // An attempt that was lost with its leader may have shipped.
+      const inDoubt = name === "is retried" && attempts(runtime, "ship") > 1 ? 1 : 0;
       isOpen = true;
       const fork = await run.fork({ cancelled: true });
       await runtime.sleep("1d");
       expect([...new Set(log)]).toEqual(["charge", "refund"]);
       expect(await fork.describe()).toMatchObject({ status: "cancelled" });
-      expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+      expect(await runtime.countNeedsLook()).toMatchObject({ all: inDoubt, parked: inDoubt });
     });
   }
 
