@@ -135,7 +135,10 @@ function pumped({ cluster }: ClusterRuntime): Scheduler {
     },
     clearImmediate: (handle) => time.clearImmediate(handle),
     setTimeout: (callback, delayMs) => {
-      const handle = time.setTimeout(callback, delayMs);
+      const handle = time.setTimeout(() => {
+        callback();
+        ends.get(handle)?.();
+      }, delayMs);
       void cluster.during(new Promise<void>((resolve) => ends.set(handle, resolve)));
       return handle;
     },
