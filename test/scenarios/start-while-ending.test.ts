@@ -136,9 +136,10 @@ describeModes(withQuickCluster(CALL_MODES, "concurrent"), (mode, test) => {
     test(`a start ${found.started ? "waits" : "does not wait"} for a ${work} with ${leftMs} ms left, ${ageMs} ms into a clean-up`, async () => {
       const delay = ageMs + leftMs;
       const nap = defineWorkflow({ name: "nap", version: 1 }, async (ctx) => ctx.sleep(delay));
-      const undo = async ({ attempt, client }: StepContext) => {
+      let isBusy = true;
+      const undo = async ({ client }: StepContext) => {
         if (work === "step") await client.runWorkflow(nap);
-        else if (attempt === 1) throw new RetryAfter(delay);
+        else if (isBusy) throw new RetryAfter(delay);
       };
       const tidy = async (ctx) => (work === "child" ? ctx.runChild(nap) : ctx.step("undo", undo));
       const slow = defineWorkflow({ name: "slow", version: 1 }, async (ctx) =>
@@ -147,6 +148,7 @@ describeModes(withQuickCluster(CALL_MODES, "concurrent"), (mode, test) => {
       await using runtime = await openIn(mode, [slow, nap]);
       await (await runtime.startWorkflow(slow, undefined, ada)).cancel();
       await runtime.sleep(ageMs);
+      isBusy = false;
       const from = runtime.now();
       expect(await runtime.startWorkflow(slow, undefined, anew)).toMatchObject(found);
       expect(runtime.now() - from).toBeLessThan((found.started ? 9000 : 20) + mode.lateMs);
