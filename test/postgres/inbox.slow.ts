@@ -9,7 +9,7 @@ import { insideOf } from "../../src/runtime/workflow-runtime.ts";
 import { TestInbox, TestRuntime } from "../../src/testing/index.ts";
 import { PostgresServer, query } from "../support/postgres.ts";
 import { recordingLogger } from "../support/recording-logger.ts";
-import { range } from "../support/suite.ts";
+import { fullTest, range } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 
 const doubled = z.number().transform((value) => 2 * value);
@@ -325,3 +325,27 @@ test("the rows of an import stay in the table while the leader's workflows are b
   await expect.poll(() => begun, EVENTUALLY).toBeGreaterThanOrEqual(5000);
   expect(aheadMax).toBeLessThan(3600);
 });
+
+fullTest(
+  "each row of an import starts one run, although leaders that are behind are replaced",
+  async () => {
+    const { open, jobs, pool, expectLeft } = deployment();
+    const done = new Set();
+    const job = defineWorkflow({ name: "job", version: 1 }, async (ctx, item) => {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 0.3);
+      await ctx.step("import", () => void done.add(item));
+    });
+    let node = await open([job]);
+    const starts = range(20_000).map((input) => ({ input }));
+    await jobs.startWorkflows(pool, job, starts);
+    for (const count of [1000, 8000]) {
+      await expect.poll(() => done.size, EVENTUALLY).toBeGreaterThan(count);
+      const old = node;
+      node = await open([job]);
+      await old.close();
+    }
+    await expect.poll(() => done.size, EVENTUALLY).toBe(starts.length);
+    await expectLeft();
+    expect(await node.countRuns({})).toBe(starts.length);
+  },
+);
