@@ -1,6 +1,6 @@
 /** `connect()` gives a process that is no member of a cluster the calls of a node, over the HTTP API. */
 
-import type { BulkClient } from "../api/client.ts";
+import type { BulkClient, WorkflowClient } from "../api/client.ts";
 import type { GraphRegistry } from "../api/graph.ts";
 import { checkInterceptors, type Interceptor } from "../api/interceptors.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
@@ -34,8 +34,8 @@ export interface ConnectOptions {
   interceptors?: readonly Interceptor[] | undefined;
 }
 
-/** The calls of a node, in a process that is no member of the cluster. */
-export interface RemoteClient extends BulkClient, AsyncDisposable {
+/** The calls of a node, in a process that is no member of the cluster. For `startWorkflows`, use `RemoteClient & BulkClient`. */
+export interface RemoteClient extends WorkflowClient, AsyncDisposable {
   /** Handles on graph runs. */
   readonly graph: Pick<GraphRegistry, "getRun">;
   /** Rejects the calls and waits in progress, and all later ones, with RuntimeClosedError. Runs are not affected. Idempotent. */
@@ -54,7 +54,7 @@ const POLL_MS = 10_000;
  * const run = await client.startWorkflow(processOrder, order, { workflowId: order.id });
  * ```
  */
-export function connect(options: ConnectOptions): RemoteClient {
+export function connect(options: ConnectOptions): RemoteClient & BulkClient {
   return new HttpClient(options, { scheduler: systemScheduler, ids: secureIds, pollMs: POLL_MS });
 }
 

@@ -7,7 +7,7 @@ import {
   type WorkflowClient,
   type WorkflowRuntime,
 } from "raftwork";
-import type { RemoteClient } from "raftwork/client";
+import type { connect, RemoteClient } from "raftwork/client";
 import type { TestCluster, TestRuntime } from "raftwork/testing";
 import { expectTypeOf, test } from "vitest";
 
@@ -36,7 +36,9 @@ test("a bulk start returns typed handles", () => {
 });
 
 test("every runtime and client has bulk starts, and a user's fake needs none", () => {
-  expectTypeOf<WorkflowRuntime | RemoteClient | TestRuntime | TestCluster>().toExtend<BulkClient>();
+  expectTypeOf<WorkflowRuntime | TestRuntime | TestCluster>().toExtend<BulkClient>();
+  expectTypeOf<ReturnType<typeof connect>>().toExtend<BulkClient>();
+  expectTypeOf<Omit<RemoteClient, "startWorkflows">>().toExtend<RemoteClient>();
   expectTypeOf<StepContext["client"]>().toExtend<BulkClient>();
   expectTypeOf<Omit<WorkflowClient, "startWorkflows">>().toExtend<WorkflowClient>();
 });
