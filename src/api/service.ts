@@ -22,9 +22,8 @@ import type { HistoryEvent, LookCounts, RunDescription, RunSummary } from "./des
 import type { StepQueueDescription } from "./queue-handle.ts";
 
 /** Timeout and abort signal of a call. */
-export interface CallBounds {
+export interface CallBounds extends WaitBounds {
   readonly timeoutMs: number;
-  readonly abortSignal: AbortSignal | undefined;
   /** Deduplicates a call that changes something, when its caller repeats it. @defaultValue a new id */
   readonly requestId?: Uint8Array | undefined;
   /** Proposes the call only while this node leads in that term, and then waits for its outcome without a timeout. @defaultValue any leader */
@@ -123,6 +122,8 @@ export interface RunTarget {
 /** Limits of a wait for a run. Without `timeoutMs`, the wait lasts until the run ends. */
 export interface WaitBounds {
   readonly timeoutMs: number | undefined;
+  /** If the node is still catching up after its start, the call has this long from the end of that. @defaultValue only `timeoutMs` counts */
+  readonly afterCatchUpMs?: number | undefined;
   readonly abortSignal: AbortSignal | undefined;
 }
 

@@ -366,6 +366,7 @@ export function callBounds(call: string, options: CallOptions, fallbackMs: numbe
       callTimeout === undefined
         ? fallbackMs
         : checkCallTimeout(parseTimeLeft(callTimeout, `${call}.callTimeout`), call),
+    afterCatchUpMs: callTimeout === undefined ? fallbackMs : undefined,
     abortSignal: checkedSignal(`${call}.abortSignal`, abortSignal),
   };
 }

@@ -8,7 +8,7 @@ import type { RuntimeEvents } from "../api/events.ts";
 import type { InboxAdmin } from "../api/inbox.ts";
 import { type Interceptor, stepWrapper } from "../api/interceptors.ts";
 import { checkFlag, optionsObject } from "../api/options.ts";
-import type { ReadBounds } from "../api/service.ts";
+import type { CallBounds, ReadBounds } from "../api/service.ts";
 import { callBounds, type NewestWorkflows } from "../api/start-request.ts";
 import type { ClusterNode } from "../cluster/cluster-node.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
@@ -175,6 +175,7 @@ export class NodeCore {
   /** True once the node serves no more calls. */
   #isStopped = false;
   #isCompressionAllowed = false;
+  #hasJoined = false;
 
   private constructor(
     options: WorkflowSideOptions & { readonly commands: CommandHandlers },
@@ -374,6 +375,22 @@ export class NodeCore {
         this.scheduler.setTimeout(resolve, MEMBERS_POLL_MS);
       });
     }
+  }
+
+  /**
+   * Lets a new node that lacks a workflow catch up, because only the state says which members have it. Resolves with what is left of the
+   * bounds. Returns null if no wait is needed.
+   */
+  awaitCatalog(name: string, bounds: CallBounds): Promise<CallBounds> | null {
+    if (this.#hasJoined || this.#host.link === null) return null;
+    const { group, scheduler } = this;
+    this.#hasJoined = group.members().members.some(({ nodeId }) => nodeId === this.nodeId);
+    if (this.#hasJoined || this.registry.newest(name) !== undefined) return null;
+    const { catchUp } = group.callContext.parts.applyLoop;
+    const until = scheduler.now() + bounds.timeoutMs;
+    return group.callContext
+      .caughtUp(bounds)
+      .then(() => ({ ...bounds, timeoutMs: Math.max(0, catchUp.leftMs(bounds, until)) }));
   }
 
   /** Reads the command level of the other members. This node may not have published its own yet. */

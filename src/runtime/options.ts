@@ -184,7 +184,7 @@ export interface RuntimeOptions<L = Logger> {
    * @defaultValue 64 MiB, or four times `payloadBytesMax` if that is more
    */
   inFlightBytesMax?: ByteSize | undefined;
-  /** How long a call may wait for a leader and a commit, at most 5 min. @defaultValue 10 s */
+  /** How long a call may wait for a leader and a commit, at most 5 min. Catching up after `open` does not count. @defaultValue 10 s */
   callTimeout?: Duration | undefined;
   /** How long to wait for a data directory that another process still has locked. @defaultValue until that process has closed if it is closing, otherwise 5 s */
   lockTimeout?: Duration | undefined;

@@ -134,6 +134,8 @@ export interface RunClientOptions {
   readonly nodeIds: () => Promise<readonly string[]>;
   /** Reads the command level that all other members support. @defaultValue they run this version */
   readonly levelOfOthers?: (bounds: ReadBounds) => Promise<number>;
+  /** See `NodeCore.awaitCatalog`. @defaultValue no wait is needed */
+  readonly awaitCatalog?: (name: string, bounds: CallBounds) => Promise<CallBounds> | null;
   /** Request id of all calls. @defaultValue each call gets a new one */
   readonly requestId?: Uint8Array | undefined;
   /** @defaultValue none */
@@ -185,11 +187,8 @@ export class RunClient implements BulkClient {
     const call = optionsObject("startWorkflows", options, {
       known: ["callTimeout", "abortSignal"],
     });
-    const { timeoutMs: callTimeout, abortSignal = step?.abortSignal } = callBounds(
-      "startWorkflows",
-      call,
-      callTimeoutMs,
-    );
+    const { callTimeout } = call;
+    const { abortSignal = step?.abortSignal } = callBounds("startWorkflows", call, callTimeoutMs);
     const send: SendStart = bulkSender?.() ?? ((start, bounds) => service().start(start, bounds));
     const window = new StartWindow(send, abortSignal);
     const client = this.sendingWith(window.send);
@@ -219,7 +218,10 @@ export class RunClient implements BulkClient {
   ): Promise<RunHandle> {
     const { callTimeoutMs, payloadBytesMax, requestId } = this.#options;
     const options = startOptions(value, input);
-    const bounds = callBounds("startWorkflow", options, callTimeoutMs);
+    let bounds = callBounds("startWorkflow", options, callTimeoutMs);
+    const name = typeof workflow === "string" ? workflow : workflow?.name;
+    const waiting = this.#options.awaitCatalog?.(name, bounds);
+    if (waiting) bounds = await waiting;
     const found = startable(workflow, options.version, this.#options);
     const inherited = this.#metadataFor(found.workflow);
     const choices = startChoices(options, payloadBytesMax, inherited);
@@ -420,10 +422,12 @@ export class RunClient implements BulkClient {
 
   /** @internal Finds a workflow by name, by default its newest version. If it is on another node, validates the input there. */
   async newestOf(name: string, input: unknown, version?: number): Promise<NewestWorkflow> {
+    const { callTimeoutMs, payloadBytesMax, awaitCatalog } = this.#options;
+    const bounds = callBounds("startWorkflow", {}, callTimeoutMs);
+    const waiting = awaitCatalog?.(name, bounds);
+    if (waiting) await waiting;
     const found = startable(name, version, this.#options);
     if (found.type === "here") return { workflow: found.workflow, input };
-    const { callTimeoutMs: timeoutMs, payloadBytesMax } = this.#options;
-    const bounds = { timeoutMs, abortSignal: undefined };
     return prepareRemotely(found, input, { bounds, payloadBytesMax });
   }
 
@@ -752,7 +756,7 @@ async function broadcast(
   }
   const bounds = callBounds(field, call, callTimeoutMs);
   const { abortSignal } = bounds;
-  const options = { callTimeout: bounds.timeoutMs, abortSignal };
+  const options = { callTimeout: call.callTimeout, abortSignal };
   const input = {
     command,
     params,

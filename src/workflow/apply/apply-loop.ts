@@ -67,6 +67,7 @@ import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { TaskGroup } from "../../util/task-group.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 import type { Proposals } from "../leader/proposals.ts";
+import { CatchUp } from "./catch-up.ts";
 import { commandNames, explainFailure, isApplyBug } from "./failed-entry.ts";
 
 /** Receives the effects of applied batches, and changes of leadership and state. */
@@ -119,6 +120,7 @@ const SLICE_COMMANDS = 500;
 /** Consumes the log's events in order. Calls use it to find the leader, and to wait until the state is recent enough to read. */
 export class ApplyLoop implements LogSink {
   readonly overlay: Overlay;
+  readonly catchUp: CatchUp;
   /** False until this process has learned of a leader. The other nodes may still be starting, so calls do not fail early meanwhile. */
   hasSeenLeader = false;
   #isFounded = false;
@@ -175,6 +177,12 @@ export class ApplyLoop implements LogSink {
     });
     this.#openThrough = notifiedIndex;
     this.#generation = generation;
+    const isFollowing = (): boolean => this.#term === null && this.#leaderReplicaId !== 0;
+    this.catchUp = new CatchUp(options.scheduler, isFollowing);
+    if (this.#machine.machineTime === 0) {
+      const resolve = this.catchUp.waitsFor("anyState");
+      this.#appliedWaiters.push({ index: appliedIndex + 1, resolve });
+    }
   }
 
   /** Subscribes to the log's events. Resolves when the state has caught up to where it was before the restart. */
@@ -246,10 +254,13 @@ export class ApplyLoop implements LogSink {
 
   /** Resolves when everything through `index` is applied here and readable. Never settles if the node stops first. */
   async appliedThrough(index: number): Promise<void> {
-    if (index <= this.#appliedIndex && this.#waiting === null) return;
-    await new Promise<void>((resolve) => {
-      this.#appliedWaiters.push({ index, resolve });
-    });
+    const reached = this.catchUp.isOver || index === 0 ? null : this.catchUp.waitsFor("leader");
+    if (index > this.#appliedIndex || this.#waiting !== null) {
+      await new Promise<void>((resolve) => {
+        this.#appliedWaiters.push({ index, resolve });
+      });
+    }
+    reached?.();
   }
 
   /** Resolves when every write acknowledged before the call is applied here, so that a read sees it. @throws {NoQuorumError} */
@@ -402,6 +413,7 @@ export class ApplyLoop implements LogSink {
     if (this.#firstIndex === null || this.#term === null) return;
     if (this.#appliedIndex < this.#firstIndex) return;
     this.#firstIndex = null;
+    this.catchUp.isOver = true;
     this.#listener.leads(this.#term);
   }
 

@@ -6,6 +6,7 @@ import type { WaitBounds } from "../../api/service.ts";
 import { atRoot } from "../../util/async-context.ts";
 import type { ChurnSet } from "../../util/churn-map.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
+import type { CatchUp } from "../apply/catch-up.ts";
 
 /** The handle through which the code that serves a call ends it. Only the first `resolve` or `reject` has an effect. */
 export interface BoundedCall<T> {
@@ -27,6 +28,8 @@ export interface CallHandler {
 /** Dependencies that all calls of one CallContext share. */
 export interface BoundedCalls {
   readonly scheduler: Scheduler;
+  /** A remote client has none. */
+  readonly catchUp?: CatchUp;
   /** Calls in flight, tracked so that they can be rejected when the runtime closes. */
   readonly calls: ChurnSet<BoundedCall<never>>;
 }
@@ -101,7 +104,10 @@ class Call<T> implements BoundedCall<T> {
   }
 
   #onTimeout(): void {
-    this.reject(this.#handler?.timedOut());
+    const { scheduler, catchUp } = this.#dependencies;
+    const leftMs = Math.floor(catchUp?.leftMs(this.#bounds, scheduler.now()) ?? 0);
+    if (leftMs > 0) this.#timer = scheduler.setTimeout(this.#onTimeout.bind(this), leftMs);
+    else this.reject(this.#handler?.timedOut());
   }
 
   #listen(abortSignal: AbortSignal): void {

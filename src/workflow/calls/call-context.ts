@@ -104,7 +104,8 @@ export class CallContext {
     this.queries = queries;
     this.waits = new RunWaits(this);
     this.#checks = { gate: new UpdateGate(this), unhandled };
-    this.#inFlight = { scheduler: parts.scheduler, calls: new ChurnSet() };
+    const { catchUp } = parts.applyLoop;
+    this.#inFlight = { scheduler: parts.scheduler, catchUp, calls: new ChurnSet() };
   }
 
   get isClosed(): boolean {
@@ -217,7 +218,7 @@ export class CallContext {
     const { applyLoop, callTimeoutMs: timeoutMs = 10_000 } = this.parts;
     const caughtUp = applyLoop.hasSeenLeader
       ? applyLoop.caughtUp()
-      : this.caughtUp({ timeoutMs, abortSignal: undefined });
+      : this.caughtUp({ timeoutMs, afterCatchUpMs: timeoutMs, abortSignal: undefined });
     const done = caughtUp.then(() => {
       if (!call.isOver) then();
     });
