@@ -2,7 +2,7 @@
 import { defineWorkflow } from "raftwork";
 import { expect } from "vitest";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
-import { some } from "../support/suite.ts";
+import { fullTest } from "../support/suite.ts";
 import { describeModes, MODES, openIn, withQuickCluster } from "./modes.ts";
 
 const LIMIT = { historyEventsMax: 60 };
@@ -98,34 +98,39 @@ describeModes(withQuickCluster(MODES, "signals alone"), (mode, test) => {
     expect(await run.waitForCompletion()).toBe(true);
   });
 
-  for (const how of some(["waits", "polls", "is forked"], 1)) {
-    test(`a batcher that ${how} and leaves most signals to its next run is told to continue, also after its batch`, async () => {
-      const batcher = defineWorkflow(
-        { name: "batcher", version: 1 },
-        async (ctx, done: unknown[]) => {
-          do {
-            if (how !== "polls") await ctx.condition(() => ctx.history.continueAsNewSuggested);
-            else while (!ctx.history.continueAsNewSuggested) await ctx.sleep("20s");
-            for (const _ of range(5)) done.push(await ctx.waitForSignal("event"));
-            if (how === "is forked") await ctx.sleep("7s");
-            if (done.length === 80) return done;
-          } while (!ctx.history.continueAsNewSuggested);
-          return ctx.continueAsNew(done);
-        },
-      );
-      await using runtime = await open([batcher], { historyEventsMax: 200 });
-      let run = await runtime.startWorkflow(batcher, []);
-      for (let event = 0; (await run.describe()).status !== "completed"; event += 1) {
-        // Close to its limit, the history can fill up between two polls. The sender then repeats its signal.
-        await run.signal("event", event).catch((error) => {
-          if (how !== "polls" || error.code !== "ERR_HISTORY_LIMIT") throw error;
-          event -= 1;
-        });
-        if (how === "is forked" && event > 190) run = await run.terminate().then(() => run.fork());
-        await runtime.sleep(how === "is forked" ? "10s" : "5s");
-      }
-      expect(await run.waitForCompletion()).toEqual(range(80));
-    });
+  for (const how of mode === MODES[0] ? ["waits", "polls", "is forked"] : ["waits"]) {
+    const declareTest = how === "waits" ? test : fullTest;
+    declareTest(
+      `a batcher that ${how} and leaves most signals to its next run is told to continue, also after its batch`,
+      async () => {
+        const batcher = defineWorkflow(
+          { name: "batcher", version: 1 },
+          async (ctx, done: unknown[]) => {
+            do {
+              if (how !== "polls") await ctx.condition(() => ctx.history.continueAsNewSuggested);
+              else while (!ctx.history.continueAsNewSuggested) await ctx.sleep("20s");
+              for (const _ of range(5)) done.push(await ctx.waitForSignal("event"));
+              if (how === "is forked") await ctx.sleep("7s");
+              if (done.length === 80) return done;
+            } while (!ctx.history.continueAsNewSuggested);
+            return ctx.continueAsNew(done);
+          },
+        );
+        await using runtime = await open([batcher], { historyEventsMax: 200 });
+        let run = await runtime.startWorkflow(batcher, []);
+        for (let event = 0; (await run.describe()).status !== "completed"; event += 1) {
+          // Close to its limit, the history can fill up between two polls. The sender then repeats its signal.
+          await run.signal("event", event).catch((error) => {
+            if (how !== "polls" || error.code !== "ERR_HISTORY_LIMIT") throw error;
+            event -= 1;
+          });
+          if (how === "is forked" && event > 190)
+            run = await run.terminate().then(() => run.fork());
+          await runtime.sleep(how === "is forked" ? "10s" : "5s");
+        }
+        expect(await run.waitForCompletion()).toEqual(range(80));
+      },
+    );
   }
 
   for (const [limit, bytes] of [
