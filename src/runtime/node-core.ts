@@ -382,7 +382,7 @@ export class NodeCore {
    * bounds. Returns null if no wait is needed.
    */
   awaitCatalog(name: string, bounds: CallBounds): Promise<CallBounds> | null {
-    if (this.#hasJoined || this.#host.link === null) return null;
+    if (this.#hasJoined || this.#host.link === null || this.lifecycle !== "open") return null;
     const { group, scheduler } = this;
     this.#hasJoined = group.members().members.some(({ nodeId }) => nodeId === this.nodeId);
     if (this.#hasJoined || this.registry.newest(name) !== undefined) return null;
