@@ -66,6 +66,7 @@ export class StoreReplica implements ReplicatedLog {
       proposals: new Proposals({ log: this, scheduler }),
       listener: IDLE,
       scheduler,
+      callScheduler: scheduler,
       onFatal: (error) => this.fatal.push(error),
       ...state,
     });

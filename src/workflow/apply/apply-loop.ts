@@ -94,6 +94,8 @@ interface ApplyLoopOptions {
   readonly proposals: Proposals;
   readonly listener: StateListener;
   readonly scheduler: Scheduler;
+  /** The scheduler on which calls time out. */
+  readonly callScheduler: Scheduler;
   /** Longest delay before a save, in ms. @defaultValue 100 */
   readonly saveWaitMs?: number | undefined;
   /** The data directory, for the error of an entry that does not apply. @defaultValue none */
@@ -178,7 +180,7 @@ export class ApplyLoop implements LogSink {
     this.#openThrough = notifiedIndex;
     this.#generation = generation;
     const isFollowing = (): boolean => this.#term === null && this.#leaderReplicaId !== 0;
-    this.catchUp = new CatchUp(options.scheduler, isFollowing);
+    this.catchUp = new CatchUp(options.callScheduler, isFollowing);
     if (this.#machine.machineTime === 0) {
       const resolve = this.catchUp.waitsFor("anyState");
       this.#appliedWaiters.push({ index: appliedIndex + 1, resolve });
