@@ -105,6 +105,7 @@ import type { Outcome } from "../model/commands/command.ts";
 import { withNoHandler } from "../model/commands/failure-handler.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
 import type { RunQuery } from "../model/run-listing.ts";
+import { copyUnchecked } from "../model/values/deep-copy.ts";
 import {
   decodeLeniently,
   decodeWithoutTypes,
@@ -217,11 +218,15 @@ export class RunClient implements BulkClient {
     update?: UpdateInput,
   ): Promise<RunHandle> {
     const { callTimeoutMs, payloadBytesMax, requestId } = this.#options;
-    const options = startOptions(value, input);
+    let options = startOptions(value, input);
     let bounds = callBounds("startWorkflow", options, callTimeoutMs);
     const name = typeof workflow === "string" ? workflow : workflow?.name;
     const waiting = this.#options.awaitCatalog?.(name, bounds);
-    if (waiting) bounds = await waiting;
+    if (waiting) {
+      // The caller may reuse its objects for the next start.
+      ({ input, options, update } = copyUnchecked({ input, options, update }));
+      bounds = await waiting;
+    }
     const found = startable(workflow, options.version, this.#options);
     const inherited = this.#metadataFor(found.workflow);
     const choices = startChoices(options, payloadBytesMax, inherited);

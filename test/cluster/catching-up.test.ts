@@ -5,9 +5,9 @@ import { defineWorkflow } from "../../src/api/definition.ts";
 import { IS_FULL, range } from "../support/suite.ts";
 import { openCluster } from "./open.ts";
 
-const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) => {
+const order = defineWorkflow({ name: "order", version: 1 }, async (ctx, input) => {
   ctx.onQuery("status", () => "open");
-  return ctx.waitForSignal("pay");
+  return [input, await ctx.waitForSignal("pay")];
 });
 
 describe.each([
@@ -60,6 +60,36 @@ describe.each([
   });
 
   if (!IS_FULL && (who !== "joins" || by !== "a snapshot")) return;
+
+  test("starts each run with the arguments as they were at its call", async () => {
+    const { at, node } = await openBehind([]);
+    const input = { days: [new Date(0)], seen: new Set(), totals: new Map() };
+    const options = { workflowId: "", signal: { name: "pay", payload: { cents: 0 } } };
+    const sent: unknown[] = [];
+    const results = range(3).map(async (one) => {
+      input.days[0].setUTCDate(one);
+      input.seen.add(one);
+      input.totals.set("all", one);
+      options.workflowId = `import-${one}`;
+      options.signal.payload.cents = one;
+      sent.push([options.workflowId, structuredClone(input), { cents: one }]);
+      const run = await node.startWorkflow(one === 1 ? "order" : order, input, options);
+      return [run.workflowId, ...(await run.waitForCompletion())];
+    });
+    expect(await at.wait(Promise.all(results))).toEqual(sent);
+  });
+
+  test("rejects the calls that wait when it closes", async () => {
+    const { at, node } = await openBehind([]);
+    const code = () => node.startWorkflow(order).catch((error) => error.code);
+    const waiting = code();
+    await at.advance(12_000);
+    await at.wait(node.close());
+    expect(await at.wait(Promise.all([waiting, code()]))).toEqual([
+      "ERR_RUNTIME_CLOSED",
+      "ERR_RUNTIME_CLOSED",
+    ]);
+  });
 
   test("obeys a call's own callTimeout", async () => {
     const { node, refusedAfterMs } = await openBehind();

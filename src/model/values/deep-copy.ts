@@ -1,4 +1,4 @@
-/** Copies and measures values that have been decoded, which is much quicker than decoding them again. */
+/** Copies and measures values, which is much quicker than encoding and decoding them. */
 import type { Container } from "../../util/lazy-copy.ts";
 import { decodePayload, encodePayload } from "./payload-codec.ts";
 import { EncodedInstance, reviveInstance, TYPE_KEY } from "./value-types.ts";
@@ -36,6 +36,34 @@ export function deepCopy(value: unknown): unknown {
   if (prototype === Map.prototype)
     return new Map(Array.from(value as Map<unknown, unknown>, deepCopy) as [unknown, unknown][]);
   return decodePayload(encodePayload(value, { field: "value", limitBytes: Infinity }), "value");
+}
+
+/** Copies the plain data in a value that may be invalid or circular. Instances of other classes are kept, because a schema may expect them. */
+export function copyUnchecked<T>(root: T): T {
+  const copies = new Map<unknown, object>();
+  const copyOf = (value: unknown): unknown => {
+    if (typeof value !== "object" || value === null) return value;
+    const copy = copies.get(value) ?? shallowCopy(value);
+    if (copy !== null) copies.set(value, copy);
+    return copy ?? value;
+  };
+  const result = copyOf(root);
+  // The loop also visits what it adds.
+  for (const copy of copies.values()) {
+    if (copy instanceof Map) for (const [key, item] of copy) copy.set(key, copyOf(item));
+    else for (const [key, item] of Object.entries(copy)) Reflect.set(copy, key, copyOf(item));
+  }
+  return result as T;
+}
+
+function shallowCopy(value: object): object | null {
+  if (isContainer(value)) return Array.isArray(value) ? value.slice() : { ...value };
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (prototype === Date.prototype) return new Date(value as Date);
+  if (prototype === Set.prototype) return new Set(value as Set<unknown>);
+  if (prototype === Map.prototype) return new Map(value as Map<unknown, unknown>);
+  // A Buffer's own `slice` does not copy.
+  return value instanceof Uint8Array ? Uint8Array.prototype.slice.call(value) : null;
 }
 
 /** Lower bounds of the counts of large objects. Even the first key of such an object costs as much as all of them. */
