@@ -124,7 +124,7 @@ export class RemoteRegistry implements RemoteSchemas {
       // Split the remaining time, so that an unresponsive node leaves some for the next ones.
       const shareMs = Math.max(1, (deadline - scheduler.now()) / (candidates.length - at));
       try {
-        const call = { payload, timeoutMs: shareMs, abortSignal };
+        const call = { payload, timeoutMs: Math.floor(shareMs), abortSignal };
         const answer = decodePrepareAnswer(await transport.call(nodeId, METHODS.prepare, call));
         const leftMs = Math.max(0, deadline - scheduler.now());
         if (answer.type === "prepared") return { ...answer, leftMs };

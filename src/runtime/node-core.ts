@@ -175,7 +175,6 @@ export class NodeCore {
   /** True once the node serves no more calls. */
   #isStopped = false;
   #isCompressionAllowed = false;
-  #hasJoined = false;
 
   private constructor(
     options: WorkflowSideOptions & { readonly commands: CommandHandlers },
@@ -378,15 +377,14 @@ export class NodeCore {
   }
 
   /**
-   * Lets a new node that lacks a workflow catch up, because only the state says which members have it. Resolves with what is left of the
-   * bounds. Returns null if no wait is needed.
+   * Lets a node that lacks a workflow catch up after its start, because only the state says which members have it. Resolves with what is
+   * left of the bounds. Returns null if no wait is needed.
    */
   awaitCatalog(name: string, bounds: CallBounds): Promise<CallBounds> | null {
-    if (this.#hasJoined || this.#host.link === null || this.lifecycle !== "open") return null;
+    if (this.#host.link === null || this.lifecycle !== "open") return null;
     const { group, scheduler } = this;
-    this.#hasJoined = group.members().members.some(({ nodeId }) => nodeId === this.nodeId);
-    if (this.#hasJoined || this.registry.newest(name) !== undefined) return null;
     const { catchUp } = group.callContext.parts.applyLoop;
+    if (catchUp.isOver || this.registry.newest(name) !== undefined) return null;
     const until = scheduler.now() + bounds.timeoutMs;
     return group.callContext
       .caughtUp(bounds)

@@ -302,6 +302,8 @@ export class RunClient implements BulkClient {
     } = start;
     const options = { ...given, ifClosed: given.ifClosed ?? "startNew" };
     const { callTimeout, abortSignal } = options;
+    // Two calls read the arguments late, when the caller may have changed them.
+    const copy = copyUnchecked({ startInput, options, input, hasId: start.updateId !== undefined });
     const accepted = await this.startWith(workflow, startInput, options, {
       name,
       updateId,
@@ -311,11 +313,12 @@ export class RunClient implements BulkClient {
       (error: unknown) => {
         if (!needsTwoCalls(error)) throw error;
         return startAndUpdate({
-          start: (changes) => this.startWith(workflow, startInput, { ...options, ...changes }),
+          start: (changes) =>
+            this.startWith(workflow, copy.startInput, { ...copy.options, ...changes }),
           name,
-          options: { input, updateId, callTimeout, abortSignal },
+          options: { input: copy.input, updateId, callTimeout, abortSignal },
           // A debounced start cannot return an ended run.
-          asksEndedRun: start.updateId !== undefined && options.debounce === undefined,
+          asksEndedRun: copy.hasId && options.debounce === undefined,
         });
       },
     );

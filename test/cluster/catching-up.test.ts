@@ -7,6 +7,7 @@ import { openCluster } from "./open.ts";
 
 const order = defineWorkflow({ name: "order", version: 1 }, async (ctx, input) => {
   ctx.onQuery("status", () => "open");
+  ctx.onUpdate("add", { handle: (_ctx, item) => [input, item] });
   return [input, await ctx.waitForSignal("pay")];
 });
 
@@ -115,5 +116,88 @@ describe.each([
     slow(25_000);
     expect(await refusedAfterMs(node.startWorkflow(order))).toBe(10_000);
     slow(0);
+  });
+});
+
+test.each(["joins", "returns"])(
+  "the first calls of a node that %s outlast a link that its catch-up clogs",
+  async (who) => {
+    const at = await openCluster({ seed: 1, workflows: [order] });
+    const id = who === "joins" ? "n4" : "n3";
+    if (who === "returns") await at.stop(id);
+    await at.wait(at.node("n1").startWorkflow(order, null, { workflowId: "order-1" }));
+    const node = await at.wait(
+      at.start(id, { workflows: [order], initialNodes: [], join: ["n1"] }),
+    );
+    const calls = Promise.allSettled([
+      node.startWorkflow(order),
+      node.getRun("order-1").signal("pay"),
+      node.getRun("order-1").waitForCompletion(),
+      node.listRuns(),
+    ]);
+    await at.scheduler.run({ until: () => node.cluster.info().leaderNodeId !== null });
+    at.network.pause(id);
+    await at.advance(5000);
+    at.network.resume(id);
+    expect((await at.wait(calls)).filter(({ reason }) => reason)).toEqual([]);
+  },
+);
+
+describe("a node without workflows", () => {
+  async function openWithWebNode() {
+    const at = await openCluster({ seed: 1, workflows: [order] });
+    const openWeb = () =>
+      at.wait(at.start("n4", { workflows: [], initialNodes: [], join: ["n1"] }));
+    await at.wait((await openWeb()).startWorkflow("order"));
+    await at.advance(2000);
+    return { at, openWeb };
+  }
+
+  test("starts the workflows and versions that were deployed while it was down", async () => {
+    const { at, openWeb } = await openWithWebNode();
+    await at.stop("n4");
+    const added = ["order", "refund"].map((name) =>
+      defineWorkflow({ name, version: 2 }, async () => name),
+    );
+    for (const id of ["n1", "n2", "n3"]) {
+      await at.stop(id);
+      await at.wait(at.start(id, { workflows: [order, ...added] }));
+      await at.advance(2000);
+    }
+    const web = await openWeb();
+    const results = added.map(async ({ name }) =>
+      (await web.startWorkflow(name)).waitForCompletion({ timeout: "5s" }),
+    );
+    expect(await at.wait(Promise.all(results))).toEqual(["order", "refund"]);
+  });
+
+  test("waits for the workers if it restarts before them", async () => {
+    const { at, openWeb } = await openWithWebNode();
+    for (const id of ["n4", "n3", "n2", "n1"]) await at.stop(id);
+    const web = await openWeb();
+    const calls = Promise.allSettled([
+      web.startWorkflow("order"),
+      web.schedule("order", { scheduleId: "nightly", cron: "0 3 * * *" }),
+    ]);
+    await at.advance(4000);
+    await at.wait(Promise.all(["n1", "n2", "n3"].map((id) => at.start(id))));
+    expect((await at.wait(calls)).filter(({ reason }) => reason)).toEqual([]);
+  });
+
+  test("sends updates with a start, and schedules, as they were at their call", async () => {
+    const { at } = await openWithWebNode();
+    const web = at.node("n4");
+    const input = { count: 0 };
+    const results = range(3).map((count) => {
+      input.count = count;
+      const made = web.schedule("order", { scheduleId: `s-${count}`, every: "1h", input });
+      return Promise.all([
+        web.updateWithStart("order", { workflowId: `cart-${count}`, input }, "add", input),
+        made.then(async (schedule) => (await schedule.describe()).input),
+      ]);
+    });
+    expect(await at.wait(Promise.all(results))).toEqual(
+      range(3).map((count) => [[{ count }, { count }], { count }]),
+    );
   });
 });

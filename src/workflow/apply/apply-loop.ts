@@ -123,7 +123,7 @@ const SLICE_COMMANDS = 500;
 export class ApplyLoop implements LogSink {
   readonly overlay: Overlay;
   readonly catchUp: CatchUp;
-  /** False until this process has learned of a leader. The other nodes may still be starting, so calls do not fail early meanwhile. */
+  /** False until this process has learned of a leader. */
   hasSeenLeader = false;
   #isFounded = false;
   readonly #log: ReplicatedLog;

@@ -36,8 +36,10 @@ import type { LeaderLink } from "./leader-link.ts";
 import {
   type Accept,
   acceptCall,
+  isStarting,
   ProposedCall,
   type ProposedCallOptions,
+  RETRY_DELAY_MS,
 } from "./proposed-call.ts";
 import type { QueryCalls } from "./query-calls.ts";
 import type { RunReader } from "./run-reader.ts";
@@ -216,9 +218,9 @@ export class CallContext {
   /** Calls `then` once this node has applied everything acknowledged so far, unless `call` is over by then. */
   whenCaughtUp(call: BoundedCall<never>, then: () => void): void {
     const { applyLoop, callTimeoutMs: timeoutMs = 10_000 } = this.parts;
-    const caughtUp = applyLoop.hasSeenLeader
-      ? applyLoop.caughtUp()
-      : this.caughtUp({ timeoutMs, afterCatchUpMs: timeoutMs, abortSignal: undefined });
+    const caughtUp = isStarting(this.parts)
+      ? this.caughtUp({ timeoutMs, afterCatchUpMs: timeoutMs, abortSignal: undefined })
+      : applyLoop.caughtUp();
     const done = caughtUp.then(() => {
       if (!call.isOver) then();
     });
@@ -250,7 +252,8 @@ export class CallContext {
     const { applyLoop, log } = this.parts;
     const { group, database } = log;
     return this.wait<T>(bounds, (call) => {
-      this.#untilFirstLeader(call, work).then(call.resolve.bind(call), call.reject.bind(call));
+      const done = isStarting(this.parts) ? this.#untilQuorum(call, work) : work();
+      done.then(call.resolve.bind(call), call.reject.bind(call));
       // The message does not claim that the majority is gone, because this node may only have been slow to read or apply.
       const found = "did not respond on this node within callTimeout";
       const timedOut = (): Error =>
@@ -259,12 +262,15 @@ export class CallContext {
     });
   }
 
-  /** Repeats a read that finds no quorum until this node has seen its first leader, because the other nodes may still be starting. */
-  #untilFirstLeader<T>(call: BoundedCall<never>, read: () => Promise<T>): Promise<T> {
-    if (this.parts.applyLoop.hasSeenLeader) return read();
-    return read().catch((error: unknown) => {
+  /** Repeats a read that finds no quorum, until its call is over. */
+  #untilQuorum<T>(call: BoundedCall<never>, read: () => Promise<T>): Promise<T> {
+    return read().catch(async (error: unknown) => {
       if (call.isOver || !(error instanceof NoQuorumError)) throw error;
-      return this.#untilFirstLeader(call, read);
+      await new Promise<void>((resolve) => {
+        this.parts.scheduler.setTimeout(resolve, RETRY_DELAY_MS);
+      });
+      if (call.isOver) throw error;
+      return this.#untilQuorum(call, read);
     });
   }
 

@@ -67,9 +67,17 @@ export interface ProposedCallOptions<T> {
 export type Accept = (command: Uint8Array) => Promise<Forwarded>;
 
 /** Delay before a retry, in ms. A retry cannot wait for a new leader instead: after a failed leadership transfer the same one continues. */
-const RETRY_DELAY_MS = 10;
+export const RETRY_DELAY_MS = 10;
 /** How long a forwarded call still waits after a leader change, in ms. A live former leader answers at once; a frozen one never does. */
 const FORMER_LEADER_MS = 100;
+
+/**
+ * True until the node has seen a leader and has state. A call that is made meanwhile waits for a quorum until its timeout: the other nodes
+ * may be starting too, and the entries that this node lacks may hold up the leader's answers.
+ */
+export function isStarting({ applyLoop, isCluster }: GroupParts): boolean {
+  return !applyLoop.hasSeenLeader || (isCluster && applyLoop.isFounding);
+}
 
 /** One call, from its first attempt to its result. At most one attempt is in flight at a time. */
 export class ProposedCall<T> implements ProposalOwner, CallHandler {
@@ -83,6 +91,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   #encodedFor: number;
   /** True if this node had no state of its cluster when the call was made, so that `#encodedFor` was a guess. */
   readonly #isLevelGuessed: boolean;
+  readonly #waitsForQuorum: boolean;
   /** True once the state has confirmed that all members support the command's level. */
   #isLevelChecked = false;
   /** True while an attempt is in the local log or at the leader. A timeout then leaves the call's outcome unknown. */
@@ -105,6 +114,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     this.#parts = parts;
     this.#encodedFor = parts.proposals.knownLevel;
     this.#isLevelGuessed = parts.isCluster && parts.applyLoop.isFounding;
+    this.#waitsForQuorum = isStarting(parts);
     this.#command = options.encode(this.#encodedFor);
   }
 
@@ -211,7 +221,9 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
         else this.#tooNew({ type: "tooNew", knownLevel });
       },
       (error: unknown) => {
-        if (!call.isOver) this.#refused(error instanceof Error ? error : this.timedOut());
+        if (call.isOver) return;
+        if (this.#waitsForQuorum && error instanceof NoQuorumError) this.#retry();
+        else this.#refused(error instanceof Error ? error : this.timedOut());
       },
     );
   }
@@ -227,7 +239,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
       this.#stopWaiting = null;
     };
     this.#stopWaiting = stopWaiting;
-    if (!this.#isLost && this.#parts.applyLoop.hasSeenLeader) this.#checkQuorum(stopWaiting);
+    if (!this.#isLost && !this.#waitsForQuorum) this.#checkQuorum(stopWaiting);
   }
 
   /**
