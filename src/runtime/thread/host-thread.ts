@@ -6,6 +6,7 @@ import { existsSync } from "node:fs";
 import { Worker } from "node:worker_threads";
 import type { Catalog, ClusterGroup } from "../../cluster/cluster-group.ts";
 import type { Discoveries } from "../../cluster/discovery/discoveries.ts";
+import type { WorkflowVersion } from "../../cluster/remote-definitions.ts";
 import { ReplicaMap } from "../../cluster/replica-map.ts";
 import { PackageIncompleteError, RuntimeClosedError } from "../../errors/index.ts";
 import { errorOf } from "../../model/failure.ts";
@@ -261,6 +262,7 @@ export class GroupMirror {
   readonly #options: GroupMirrorOptions;
   #timer: NodeJS.Timeout | null = null;
   #lastSent = "";
+  #published: GroupView["published"] = [];
 
   constructor(options: GroupMirrorOptions) {
     this.#options = options;
@@ -299,7 +301,16 @@ export class GroupMirror {
     const text = JSON.stringify(view);
     if (text === this.#lastSent) return;
     this.#lastSent = text;
+    this.#published = view.published;
     this.#options.channel.post("view", view);
+  }
+
+  /** Sends the view unless the last one has this version. The main thread may have learned of it since. */
+  include({ name, version }: WorkflowVersion): void {
+    const isSent = this.#published.some(([, { workflows }]) =>
+      workflows.some((one) => one.name === name && one.versions.includes(version)),
+    );
+    if (!isSent) this.now();
   }
 
   /** Idempotent. */

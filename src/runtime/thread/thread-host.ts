@@ -178,8 +178,10 @@ export class ThreadHost implements RaftHost {
     if (!opened.isCluster) return;
     mirror.start();
     this.#remoteDefinitions = {
-      prepare: (workflow, input, { timeoutMs, abortSignal }) =>
-        channel.call("prepare", { workflow, input, timeoutMs }, abortSignal),
+      prepare: (workflow, input, { timeoutMs, abortSignal }) => {
+        mirror.include(workflow);
+        return channel.call("prepare", { workflow, input, timeoutMs }, abortSignal);
+      },
     };
   }
 
