@@ -6,7 +6,7 @@ import type { Peer } from "./peer.ts";
 import type { Progress } from "./progress.ts";
 import { NO_BYTES, NO_ENTRIES, type PeerId } from "./types.ts";
 
-/** A probe carries this share of `maxEntriesPerMessage`, because it is repeated until the peer has written it. */
+/** A probe carries at most this share of `maxEntriesPerMessage` and `largeEntryBytes`, because it is repeated until it is written. */
 const PROBE_SHARE = 1 / 16;
 
 /** Sends entries, or an empty message with the commit index, unless the peer is paused. */
@@ -43,8 +43,8 @@ export function maybeSendAppend(
   const commit = peer.log.committed;
   const bytes = payloadBytes(entries);
   const { largeEntryBytes } = peer.config;
-  // A probe is repeated for each heartbeat response, so a large entry follows only when the peer has accepted one.
-  const isWithheld = bytes > largeEntryBytes && progress.state === "probe";
+  // A probe is repeated for each heartbeat response, so more data follows only when the peer has accepted one.
+  const isWithheld = bytes > largeEntryBytes * PROBE_SHARE && progress.state === "probe";
   if (bytes > largeEntryBytes && !isWithheld) {
     // No heartbeat arrives while the entry travels. This one raises the peer's election timeout beforehand.
     sendHeartbeat(peer, to, NO_BYTES, entryDelayTicks(peer.config, bytes));

@@ -17,6 +17,11 @@ import type { WireStream } from "./wire.ts";
 
 /** Bytes that the wire may buffer: enough to saturate a connection, and few enough not to delay votes. */
 const WINDOW_BYTES = 512 * 1024;
+/**
+ * Messages share a frame up to this size, because a frame is read when all of it has arrived. A larger one would hold up the heartbeat that
+ * announces a large entry. On a slow link it would outlast the keepalive, and be lost each time.
+ */
+const SHARED_FRAME_BYTES_MAX = 1024 * 1024;
 
 interface OpenStream {
   readonly stream: WireStream;
@@ -214,8 +219,7 @@ export class PeerQueue {
     for (const queue of [this.#urgent, this.#normal]) {
       let count = 0;
       for (const queued of queue) {
-        // A frame is read when all of it has arrived, so no message shares one with a large entry behind it.
-        const isApart = bytes + queued.bytes > bytesMax || queued.bytes > LARGE_ENTRY_BYTES;
+        const isApart = bytes + queued.bytes > Math.min(bytesMax, SHARED_FRAME_BYTES_MAX);
         if (taken.length > 0 && isApart) break;
         bytes += queued.bytes;
         taken.push(queued.item);

@@ -241,3 +241,16 @@ describe("a peer that lacks thousands of small entries", () => {
     expect(sent).toEqual(Array.from({ length: 5000 }, (_, at) => at + 1));
   });
 });
+
+test("a peer that lacks a few entries of 20 KB gets them once, however many heartbeats it answers", () => {
+  const peer = leaderOfTwo({ maxEntriesPerMessage: 256, largeEntryBytes: 1_000_000 });
+  feed(peer, { type: "unreachable", from: 2 });
+  for (let count = 0; count < 10; count += 1) propose(peer, "x".repeat(20_000));
+  takeMessages(peer);
+  for (let round = 0; round < 20; round += 1)
+    feed(peer, { type: "heartbeatResponse", from: 2, term: peer.term });
+  const probes = appends(peer);
+  feed(peer, { type: "appendResponse", from: 2, term: peer.term, index: probes[0].index });
+  const sent = [...probes, ...appends(peer)].flatMap(({ entries }) => entries);
+  expect(sent.filter(({ index }) => index > 1).length).toBe(10);
+});

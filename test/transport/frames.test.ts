@@ -79,6 +79,16 @@ describe.each(NETS)("frames over $name", ({ make }) => {
     expect(Math.max(...b.recorder.frames)).toBeLessThanOrEqual(6);
   });
 
+  test("the appends of a catch-up arrive one by one, so a broken connection loses only the last", async () => {
+    await using net = make();
+    const [a, b] = [await net.node("a"), await net.node("b")];
+    introduce(a, b);
+    await net.until(() => b.recorder.up.length > 0 && a.recorder.up.length > 0);
+    a.transport.send("b", [appendOf(0, 1_000_000), appendOf(1, 750_000)]);
+    await net.until(() => b.recorder.received.length === 2);
+    expect(b.recorder.frames).toEqual([1, 1]);
+  });
+
   // Members may have different limits, permanently or during a rolling change. An entry that one has written must reach all of them.
   test.each([
     { name: "sender", from: 256 * 1024, to: 64 * 1024 },
