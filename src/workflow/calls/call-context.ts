@@ -16,7 +16,7 @@ import type { RunName } from "../../model/state/state-keys.ts";
 import { ChurnSet } from "../../util/churn-map.ts";
 import type { IdSource } from "../../util/ids.ts";
 import type { Logger } from "../../util/logger.ts";
-import type { Scheduler } from "../../util/scheduler.ts";
+import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { ApplyLoop } from "../apply/apply-loop.ts";
 import type { AwaitedRuns } from "../attempt/awaited-runs.ts";
 import type { QueryResult, RunStatusReader, StepsOnNode } from "../cache/run-status.ts";
@@ -249,28 +249,28 @@ export class CallContext {
 
   /** Runs `work` within a call's bounds. At the timeout it rejects with a NoQuorumError, unless `late` returns another error. */
   bounded<T>(bounds: CallBounds, work: () => Promise<T>, late?: () => Error | null): Promise<T> {
-    const { applyLoop, log } = this.parts;
+    const { applyLoop, log, scheduler } = this.parts;
     const { group, database } = log;
     return this.wait<T>(bounds, (call) => {
-      const done = isStarting(this.parts) ? this.#untilQuorum(call, work) : work();
-      done.then(call.resolve.bind(call), call.reject.bind(call));
+      const waitsForQuorum = isStarting(this.parts);
+      let retry: TimerHandle | null = null;
+      const attempt = (): void => {
+        retry = null;
+        work().then(call.resolve.bind(call), (error: unknown) => {
+          if (waitsForQuorum && !call.isOver && error instanceof NoQuorumError)
+            retry = scheduler.setTimeout(attempt, RETRY_DELAY_MS);
+          else call.reject(error);
+        });
+      };
+      attempt();
       // The message does not claim that the majority is gone, because this node may only have been slow to read or apply.
       const found = "did not respond on this node within callTimeout";
       const timedOut = (): Error =>
         late?.() ?? new NoQuorumError(applyLoop.hasSeenLeader ? { group, found, database } : log);
-      return { timedOut, ended: () => {} };
-    });
-  }
-
-  /** Repeats a read that finds no quorum, until its call is over. */
-  #untilQuorum<T>(call: BoundedCall<never>, read: () => Promise<T>): Promise<T> {
-    return read().catch(async (error: unknown) => {
-      if (call.isOver || !(error instanceof NoQuorumError)) throw error;
-      await new Promise<void>((resolve) => {
-        this.parts.scheduler.setTimeout(resolve, RETRY_DELAY_MS);
-      });
-      if (call.isOver) throw error;
-      return this.#untilQuorum(call, read);
+      const ended = (): void => {
+        if (retry !== null) scheduler.clearTimeout(retry);
+      };
+      return { timedOut, ended };
     });
   }
 

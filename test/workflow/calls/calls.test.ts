@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import { listRequest } from "../../../src/api/list-request.ts";
 import { startChoices, startRequest } from "../../../src/api/start-request.ts";
+import { NoQuorumError } from "../../../src/errors/index.ts";
 import { type Command, decodeCommand } from "../../../src/model/commands/command.ts";
 import { encodeBatch } from "../../../src/model/wire/batch.ts";
 import type { Forwarded, LeaderLink } from "../../../src/workflow/calls/leader-link.ts";
@@ -50,6 +51,21 @@ test("a run that receives events faster than it consumes them can still be descr
   expect(signals.length).toBeLessThan(300);
   await node.wait(Promise.all(signals));
   await node.crash();
+});
+
+test("a read that waits for the first leader leaves no timer when its node closes", async () => {
+  const node = await Harness.open({ workflows: [answer], lead: false });
+  node.log.readIndex = () => Promise.reject(new NoQuorumError({ group: 1 }));
+  const bounds = { timeoutMs: 1000, abortSignal: undefined };
+  const read = node.group.calls
+    .list(listRequest(undefined, undefined), bounds)
+    .catch((e) => e.code);
+  await node.advance(25);
+  await node.crash();
+  expect(await read).toBe("ERR_RUNTIME_CLOSED");
+  const closedAt = node.scheduler.now();
+  await node.scheduler.run({});
+  expect(node.scheduler.now()).toBe(closedAt);
 });
 
 describe("reads", () => {
