@@ -18,6 +18,7 @@ import type { PartialRetention } from "../model/base/limits.ts";
 import type { Failure } from "../model/commands/command.ts";
 import { COMMAND_LEVEL } from "../model/commands/command-levels.ts";
 import { failureFromWire, failureToWire } from "../model/commands/failure-wire.ts";
+import type { Member } from "../model/commands/members.ts";
 import type { Published } from "../model/commands/published.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
 import { decodeLeniently, encodePayload } from "../model/values/payload-codec.ts";
@@ -117,12 +118,15 @@ export class RemoteRegistry implements RemoteSchemas {
     });
     const field = signal ? `signal ${JSON.stringify(signal)}` : "input";
     let failure: unknown = new WorkflowNotRegisteredError(workflow);
-    const candidates = this.#others().filter((nodeId) =>
-      versionsAt(nodeId, workflow.name, this.#options.group).includes(workflow.version),
-    );
-    for (const [at, nodeId] of candidates.entries()) {
+    const asked = new Set<number>();
+    do {
+      // A deployment may have replaced the others while the last one was asked.
+      const candidates = this.#othersWith(workflow).filter((one) => !asked.has(one.replicaId));
+      if (candidates[0] === undefined) break;
+      const { nodeId, replicaId } = candidates[0];
+      asked.add(replicaId);
       // Split the remaining time, so that an unresponsive node leaves some for the next ones.
-      const shareMs = Math.max(1, (deadline - scheduler.now()) / (candidates.length - at));
+      const shareMs = Math.max(1, (deadline - scheduler.now()) / candidates.length);
       try {
         const call = { payload, timeoutMs: Math.floor(shareMs), abortSignal };
         const answer = decodePrepareAnswer(await transport.call(nodeId, METHODS.prepare, call));
@@ -135,23 +139,18 @@ export class RemoteRegistry implements RemoteSchemas {
         if (abortSignal?.aborted === true) throw error;
         failure = error;
       }
-      if (failure instanceof ValidationError) break;
-    }
+    } while (!(failure instanceof ValidationError) && deadline - scheduler.now() >= 1);
     throw failure;
   }
 
-  /** Returns the other members, connected ones first. */
-  #others(): string[] {
-    const { isConnected } = this.#options;
-    return othersOf(this.#options).sort(
-      (one, other) => Number(isConnected(other)) - Number(isConnected(one)),
-    );
+  /** Returns the other members that have a version, connected ones first. */
+  #othersWith({ name, version }: WorkflowVersion): Member[] {
+    const { nodeId: own, group, isConnected } = this.#options;
+    const { members } = group.members();
+    return members
+      .filter(({ nodeId }) => nodeId !== own && versionsAt(nodeId, name, group).includes(version))
+      .sort((one, other) => Number(isConnected(other.nodeId)) - Number(isConnected(one.nodeId)));
   }
-}
-
-function othersOf(from: { readonly nodeId: string; readonly group: PublishedGroup }): string[] {
-  const members = from.group.members().members.map(({ nodeId }) => nodeId);
-  return members.filter((nodeId) => nodeId !== from.nodeId);
 }
 
 function versionsAt(nodeId: string, name: string, group: PublishedGroup): readonly number[] {

@@ -61,6 +61,17 @@ describe.each(some([1, 2], 1))(
       expect(first).toMatchObject({ type: "RunStart", value: 12 });
     });
 
+    test("a start that waits for a dying worker turns to one that was deployed meanwhile", async () => {
+      const at = await open(seed, { n2: [V1] });
+      await at.leadBy("n1");
+      at.pause("n2");
+      const result = at.node("n1").runWorkflow("order", "12").catch(String);
+      at.node("n3").registerWorkflow(V1);
+      await at.advance(1000);
+      at.kill("n2");
+      expect(await at.wait(result)).toBe("v1 number 12");
+    });
+
     test("an aborted start rejects like any call, whatever the abort reason is", async () => {
       const at = await open(seed, { n2: [V1] });
       at.pause("n2");
