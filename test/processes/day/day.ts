@@ -120,7 +120,10 @@ export class Day implements AsyncDisposable {
     this.#tree = tree;
     await this.#open();
     this.#tree = ROOT;
-    await this.#rolling(1);
+    const old = this.#withRole("worker");
+    // As the upgrade guide asks: a start on the old web process tries only the workers that it knew when it began.
+    if (this.#url) await this.#add("worker", 1);
+    await this.#rolling(1, old);
     await this.#render();
     return this.#verdict();
   }
@@ -149,8 +152,8 @@ export class Day implements AsyncDisposable {
   }
 
   /** Each worker stops before its replacement starts. The web process is last, because it needs their new workflow. */
-  async #rolling(release: number): Promise<void> {
-    for (const worker of this.#withRole("worker")) {
+  async #rolling(release: number, workers = this.#withRole("worker")): Promise<void> {
+    for (const worker of workers) {
       await this.#stop(worker, false);
       await this.#add("worker", release, this.#url ? undefined : worker.settings);
     }
