@@ -8,7 +8,7 @@ import type { RetryPolicy } from "../model/retry-policy.ts";
 import type { Duration } from "../util/duration.ts";
 import type { Logger } from "../util/logger.ts";
 import type { AttributeCalls } from "./attributes.ts";
-import type { BulkClient } from "./client.ts";
+import type { WorkflowClient } from "./client.ts";
 import type { Metadata } from "./description.ts";
 import type { RunCalls } from "./other-runs.ts";
 import type { PromiseCalls } from "./promise.ts";
@@ -115,7 +115,7 @@ export interface StepContext {
   readonly logger: Logger;
   /**
    * The runtime's client calls, to query or update other runs or to wait for a run that is not a child. A step may be retried, so give an
-   * id to everything that it starts or sends, to deduplicate it.
+   * id to everything that it starts or sends, to deduplicate it. For `startWorkflows`, write `client as BulkClient`.
    *
    * @example
    * ```ts
@@ -124,7 +124,7 @@ export interface StepContext {
    * );
    * ```
    */
-  readonly client: BulkClient;
+  readonly client: WorkflowClient;
   /** Details of the last heartbeat of earlier attempts; undefined if there was none. */
   readonly lastHeartbeat: unknown;
   /**

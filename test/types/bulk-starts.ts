@@ -39,6 +39,6 @@ test("every runtime and client has bulk starts, and a user's fake needs none", (
   expectTypeOf<WorkflowRuntime | TestRuntime | TestCluster>().toExtend<BulkClient>();
   expectTypeOf<ReturnType<typeof connect>>().toExtend<BulkClient>();
   expectTypeOf<Omit<RemoteClient, "startWorkflows">>().toExtend<RemoteClient>();
-  expectTypeOf<StepContext["client"]>().toExtend<BulkClient>();
+  expectTypeOf<WorkflowClient>().toExtend<StepContext["client"]>();
   expectTypeOf<Omit<WorkflowClient, "startWorkflows">>().toExtend<WorkflowClient>();
 });
