@@ -94,6 +94,51 @@ describeModes(CALL_MODES, (mode, test) => {
     expect(new Set(seen).size).toBe(seen.length);
   });
 
+  for (const atOnce of [1, 3]) {
+    test(`append: each of ${atOnce} steps at once finds dates by identity, and changes only its own`, async () => {
+      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+        const bids = await ctx.replicatedVar("bids", [{ at: new Date(1) }]);
+        const days = await ctx.replicatedVar<Date[]>("days", []);
+        await bids.append({ at: new Date(2) });
+        await days.append(...Array.from({ length: 600 }, (_, day) => new Date(day)));
+        const own = [bids.value[1].at, days.value[1]];
+        const find = (time: number) =>
+          ctx.step("find", async () => {
+            await Promise.resolve();
+            const [{ at }, day] = [bids.value[1], days.value[1]];
+            await Promise.resolve();
+            const found = [bids.value.findIndex((bid) => bid.at === at), days.value.indexOf(day)];
+            for (const date of [at, day]) date.setTime(time);
+            await Promise.resolve();
+            return [...found, +at, +day];
+          });
+        const results = [];
+        for (let round = 0; round < 5; round += 1)
+          results.push(await Promise.all([10, 20, 30].slice(0, atOnce).map(find)));
+        return [results, own.map(Number)];
+      });
+      await using runtime = await openIn(mode, [workflow]);
+      const round = [10, 20, 30].slice(0, atOnce).map((time) => [1, 1, time, time]);
+      expect(await runtime.runWorkflow(workflow)).toEqual([Array(5).fill(round), [2, 1]]);
+    });
+  }
+
+  for (const call of ["query", "update"] as const) {
+    test(`every ${call} can clone a variable with a function that refuses a lazy copy`, async () => {
+      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+        const dates = Array.from({ length: 200 }, (_, time) => new Date(time));
+        const list = await ctx.replicatedVar("list", dates);
+        const count = () => Array.from({ length: 12 }, () => keptClone(list.value)).length;
+        ctx.onQuery("count", count);
+        ctx.onUpdate("count", { validate: () => void count(), handle: () => 12 });
+        await ctx.waitForSignal("end");
+      });
+      await using runtime = await openIn(mode, [workflow]);
+      const run = await runtime.startWorkflow(workflow);
+      expect([await run[call]("count"), await run[call]("count")]).toEqual([12, 12]);
+    });
+  }
+
   test("a step that clones a variable with a function that refuses a lazy copy succeeds at its retry", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const dates = Array.from({ length: 200 }, (_, time) => new Date(time));

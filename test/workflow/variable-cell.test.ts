@@ -42,6 +42,8 @@ function openCell(rules = REPLAY_RULES, isInTurn = () => false) {
     enter: () => {},
     isInTurn,
     queryNumber: () => null,
+    step: () => ({}),
+    appendedDates: () => {},
     hasFailedClone: () => false,
     lostChange,
     assign: (work, hooks) => Promise.resolve(made.push({ work, hooks })),

@@ -85,6 +85,12 @@ export function notesOf(bytes: Uint8Array): readonly string[] {
   }
 }
 
+/** Returns false if a payload certainly has no date. It does not decode the payload. */
+export function mayHaveDates(bytes: Uint8Array): boolean {
+  const { buffer, byteOffset, length } = bytes;
+  return bytes[0] === FORMAT_RICH && Buffer.from(buffer, byteOffset, length).includes('["Date"');
+}
+
 /** Returns true if the bytes are those of `undefined`. */
 export function isUndefinedPayload(bytes: Uint8Array): boolean {
   return (

@@ -12,6 +12,7 @@ import {
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { isThenable } from "../../util/thenable.ts";
 import type { StepWork } from "../execution/operation.ts";
+import type { StepReaders } from "../execution/step-readers.ts";
 import { type AttemptSpan, activeTracing } from "../execution/tracing.ts";
 import { SPREADABLE, StepRun, type StepRunOptions, type StepRunOwner } from "./step-run.ts";
 import type { StepStreams } from "./step-streams.ts";
@@ -30,7 +31,10 @@ interface StepAttemptOptions extends StepRunOptions {
    * `closures` counts the run's step functions that are still executing, even aborted ones. While there are any, the run stays cached, and
    * a call of the workflow context outside a turn can be recognized as a step's misuse.
    */
-  readonly slot: StepRunOptions["slot"] & { closures: number };
+  readonly slot: StepRunOptions["slot"] & {
+    closures: number;
+    readonly executor: { readonly operations: { readonly stepReaders?: StepReaders } } | null;
+  };
   owner: AttemptOwner;
 }
 
@@ -95,10 +99,12 @@ export class StepAttempt {
     this.#span = span;
     let result: unknown;
     let pending: Promise<unknown> | null = null;
+    const readers = slot.executor?.operations.stepReaders;
+    const fn = readers?.started(work.fn, slot.closures === 0) ?? work.fn;
     slot.closures += 1;
     try {
       const context = new Proxy(this.step, SPREADABLE);
-      result = span === null ? work.fn(context) : span.call(work.fn, context);
+      result = span === null ? fn(context) : span.call(fn, context);
       // This is inside the `try`, because reading `then` of the user's value can run a getter that throws.
       if (isThenable(result)) pending = Promise.resolve(result);
     } catch (error) {

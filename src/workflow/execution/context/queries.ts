@@ -11,7 +11,9 @@ import {
   InvalidArgumentError,
   QueryFailedError,
 } from "../../../errors/index.ts";
+import { failureOf } from "../../../model/failure.ts";
 import { decodePayload, encodeChecked } from "../../../model/values/payload-codec.ts";
+import { isCloneFailure } from "../../../util/lazy-copy.ts";
 import { SmallMap } from "../../../util/small-map.ts";
 import type { RunExecutor } from "../executor.ts";
 import { payloadLimit } from "../executor-owner.ts";
@@ -45,6 +47,8 @@ export const QUERY_NEXT_RUN: Uint8Array = new Uint8Array(0);
 export class Queries {
   /** Counts the calls between turns, also those of validators. Each gets its own dates from a variable. */
   calls = 0;
+  /** Set once such a call has failed to clone a value. Variables then return no lazy copies to these calls. */
+  declare hasFailedClone?: true;
   readonly #handlers = new SmallMap<QueryHandler>();
 
   /** Names that have a handler, in alphabetical order. */
@@ -90,6 +94,17 @@ export function handleQueries(
   executor.queries.handle(name, { scope, answer: answer as (input: unknown) => unknown });
 }
 
+/** Calls the handler of a query or a validator. If that fails to clone a value, which may be a lazy copy, it gets ordinary copies. */
+export function callReader(executor: ContextHost, read: () => unknown): unknown {
+  try {
+    return executor.callBetweenTurns(read);
+  } catch (error) {
+    if (executor.queries.hasFailedClone || !isCloneFailure(failureOf(error))) throw error;
+    executor.queries.hasFailedClone = true;
+    return executor.callBetweenTurns(read);
+  }
+}
+
 /**
  * Runs a query and returns the encoded answer. The run must be between two turns. `mayWait` is false if the run is not going to move on,
  * so that QUERY_NEXT_RUN would never become an answer.
@@ -121,7 +136,7 @@ export function answerQuery(
   const limitBytes = payloadLimit(executor.run, executor.settings.payloadBytesMax);
   try {
     const decodedInput = decodePayload(input, `input of query ${JSON.stringify(name)}`);
-    const answer = executor.callBetweenTurns(() => handler.answer(decodedInput));
+    const answer = callReader(executor, () => handler.answer(decodedInput));
     return encodeChecked(assertNoPromise(answer, field), { field, limitBytes }).payload;
   } catch (cause) {
     throw new QueryFailedError({ workflowId, queryName: name, cause });

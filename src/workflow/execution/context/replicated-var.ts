@@ -20,6 +20,7 @@ import {
   decodePayload,
   decodeWithoutTypes,
   encodePayload,
+  mayHaveDates,
   withoutTypes,
 } from "../../../model/values/payload-codec.ts";
 import { NOT_PLAIN, plainCopy } from "../../../model/values/payload-walk.ts";
@@ -30,6 +31,7 @@ import { ownCopy } from "../../../util/slab.ts";
 import { GrowthWatch } from "../growth-watch.ts";
 import type { OperationHooks, OperationWork } from "../operation.ts";
 import { countedAs } from "../scope.ts";
+import { StepReaders } from "../step-readers.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
 import {
   itemsIn,
@@ -53,7 +55,9 @@ export interface VariableOptions extends Readers {
    * @throws {ContextMisuseError} when it is not.
    */
   readonly enter: (call: string) => void;
-  /** See `OperationTable.hasFailedClone`. */
+  /** Called when the value becomes, or grows as, an appended list with dates. */
+  readonly appendedDates: () => void;
+  /** See `hasFailedClone` of `OperationTable` and of `Queries`. */
   readonly hasFailedClone: () => boolean;
   /** Makes the operation of one assignment. */
   readonly assign: (work: OperationWork, hooks: OperationHooks) => Promise<unknown>;
@@ -184,6 +188,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
       addAssignment(this.#parts(), made);
       this.#pending.add(made);
       this.#older?.changed(made);
+      if (isAppend) this.#appended(made);
     }
     const revert = (): void => {
       if (made !== null && this.#pending.delete(made)) this.#changed();
@@ -205,6 +210,13 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     const whole = (): Outcome =>
       this.encode(withoutTypes(() => this.#copyOf(this.#through(number))));
     return this.#options.assign({ type: "assign", outcome: items, whole, outlivesCancel }, hooks);
+  }
+
+  #appended({ payload }: Part): void {
+    const parts = this.#parts();
+    const whole = parts.length === 2 ? parts[0]?.payload : null;
+    if ((payload && mayHaveDates(payload)) || (whole && mayHaveDates(whole)))
+      this.#options.appendedDates();
   }
 
   /** The committed outcome wins, even if this node made another one because of different limits or non-deterministic code. */
@@ -292,6 +304,7 @@ export function openVariable<T>(
   const base = countedAs("var", name);
   const { rules } = executor.call;
   let hasLostChange = false;
+  const stepReaders = (): StepReaders => (executor.operations.stepReaders ??= new StepReaders());
   const cell = new VariableCell<T>(name, {
     rules,
     limitBytes: executor.settings.payloadBytesMax,
@@ -308,7 +321,11 @@ export function openVariable<T>(
     },
     isInTurn: () => executor.state === "turn" || executor.state === "evaluating",
     queryNumber: () => (executor.state === "querying" ? executor.queries.calls : null),
-    hasFailedClone: () => executor.operations.hasFailedClone === true,
+    step: () => stepReaders().current,
+    appendedDates: stepReaders,
+    hasFailedClone: () =>
+      executor.operations.hasFailedClone === true ||
+      (executor.state === "querying" && executor.queries.hasFailedClone === true),
     assign: (work, hooks) => {
       executor.continuation.assigned(name);
       const isShielded =

@@ -21,7 +21,13 @@ import { countedAs, type Scope } from "../scope.ts";
 import type { ReceivedSignal, SignalHandler } from "../signals.ts";
 import { callHandler } from "../unhandled.ts";
 import type { ContextHost } from "./context-host.ts";
-import { assertNoPromise, isOpeningVariables, QUERY_NEXT_RUN, type Question } from "./queries.ts";
+import {
+  assertNoPromise,
+  callReader,
+  isOpeningVariables,
+  QUERY_NEXT_RUN,
+  type Question,
+} from "./queries.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
 import { assertFunction, checkBoolean } from "./scope-operations.ts";
 
@@ -167,7 +173,7 @@ function callValidator(
   { name, input }: Pick<Question, "name" | "input">,
 ): void {
   const decodedInput = decodePayload(input, inputOf(name));
-  const checked = executor.callBetweenTurns(() => validate(decodedInput));
+  const checked = callReader(executor, () => validate(decodedInput));
   assertNoPromise(checked, `validator of update ${JSON.stringify(name)}`);
 }
 

@@ -78,10 +78,18 @@ function isDate(template: unknown): template is Unshared {
   return template instanceof Unshared && types.isDate(template.source);
 }
 
-/** Returns a reader's copy of a date, or a new one if it has none or has changed it. */
-function unchangedDate(template: Unshared, copy?: Date): Date {
+/** The copies of dates that one query or step has, by their templates. */
+type Dates = Map<Unshared, Date>;
+
+/** Returns a reader's copy of a date, or a new one if it has none or has changed it. Without `dates`, the reader is the function. */
+function dateOf(template: Unshared, dates: Dates | null): Date {
   const time = (template.source as unknown as Date).getTime();
-  return copy?.getTime() === time ? copy : new Date(time);
+  const copy = dates === null ? template.shared : dates.get(template);
+  if (copy?.getTime() === time) return copy;
+  const date = new Date(time);
+  if (dates === null) template.shared = date;
+  else dates.set(template, date);
+  return date;
 }
 
 /** True if dates are the only unshared parts of a template. */
@@ -102,6 +110,8 @@ export interface Readers {
   readonly isInTurn: () => boolean;
   /** Identifies the running call of a query or validator. Returns null in other code. */
   readonly queryNumber: () => number | null;
+  /** Returns an object that stands for the running step. */
+  readonly step: () => object;
   /** Called when a reader changes a date, and then reads it from the same item of a list again. */
   readonly lostChange: () => void;
 }
@@ -109,7 +119,7 @@ export interface Readers {
 /**
  * The template of a list that grows. All reads share its items, also those with dates, because code scans such a list after each append
  * and compares the items of different reads. So each date in an item is a getter. The function gets the same date each time, so that it
- * can compare dates too, and so does each query. A step always gets a new one, because nothing tells parallel steps apart.
+ * can compare dates too. So does each query and each step, but none gets those of another reader.
  */
 export class ListTemplate {
   readonly #items = new Unshared([], [], 1);
@@ -120,7 +130,8 @@ export class ListTemplate {
   #frozen: unknown = null;
   #reads = 0;
   /** The dates of the latest query. */
-  #query: { readonly number: number; readonly dates: Map<Unshared, Date> } | null = null;
+  #query: { readonly number: number; readonly dates: Dates } | null = null;
+  #steps: WeakMap<object, Dates> | null = null;
 
   constructor(readers: Readers) {
     this.#readers = readers;
@@ -139,25 +150,31 @@ export class ListTemplate {
   /** Returns a frozen copy. */
   read(isLazy: boolean): unknown {
     this.#reads += 1;
-    // Not lazy, or a query that looks at the function's copy would decide which dates that has.
-    if (this.#hasDates && (this.#readers.isInTurn() || this.#readers.queryNumber() !== null))
-      return read(this.#items, false, (item) =>
-        isDate(item) ? this.#dateOf(item) : readAll(item),
+    if (this.#hasDates) {
+      const dates = this.#readerDates();
+      // Not lazy for the function, or a query that looks at its copy would decide which dates that has.
+      const isLazyCopy = isLazy && dates !== null;
+      return read(this.#items, isLazyCopy, (item) =>
+        isDate(item) ? dateOf(item, dates) : read(item, isLazyCopy),
       );
+    }
     return this.#items.keys?.length
       ? read(this.#items, isLazy)
       : (this.#frozen ??= readAll(this.#items));
   }
 
-  #dateOf(template: Unshared): Date {
-    if (this.#readers.isInTurn())
-      return (template.shared = unchangedDate(template, template.shared));
+  /** Returns the dates of the running query or step; null in the function, whose dates are in the templates. */
+  #readerDates(): Dates | null {
+    if (this.#readers.isInTurn()) return null;
     const number = this.#readers.queryNumber();
-    if (number === null) return unchangedDate(template);
-    if (this.#query?.number !== number) this.#query = { number, dates: new Map() };
-    const date = unchangedDate(template, this.#query.dates.get(template));
-    this.#query.dates.set(template, date);
-    return date;
+    if (number !== null) {
+      if (this.#query?.number !== number) this.#query = { number, dates: new Map() };
+      return this.#query.dates;
+    }
+    const step = this.#readers.step();
+    const dates: Dates = (this.#steps ??= new WeakMap()).get(step) ?? new Map();
+    this.#steps.set(step, dates);
+    return dates;
   }
 
   #sealed({ source, keys }: Unshared): object {
@@ -182,7 +199,7 @@ export class ListTemplate {
         this.#readers.lostChange();
       reads = this.#reads;
       previous = last;
-      return (last = this.#dateOf(template));
+      return (last = dateOf(template, this.#readerDates()));
     };
   }
 }
