@@ -1,4 +1,5 @@
 /** Goal: a list that grows costs only its new items, and one that is rewritten says so early. Method: one node and three, in every mode. */
+import { once } from "node:events";
 import { defineGraph, defineWorkflow, type ReplicatedVar } from "raftwork";
 import { replayHistory, TestRuntime } from "raftwork/testing";
 import { expect, expectTypeOf, test as plainTest } from "vitest";
@@ -72,7 +73,53 @@ describeModes(CALL_MODES, (mode, test) => {
     ]);
   });
 
-  test("append: a query finds dates by identity, and never gets those of another query", async () => {
+  test("append: the function changes the date of one read, and that of another stays", async () => {
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      const visits = await ctx.replicatedVar<{ at: Date }[]>("visits", []);
+      await visits.append({ at: new Date(1) });
+      const [from, until] = [visits.value[0].at, visits.value[0].at];
+      until.setTime(31);
+      const all = visits.value;
+      all[0].at.setTime(5);
+      await visits.set(all);
+      return [+until - +from, visits.value];
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    expect(await runtime.runWorkflow(workflow)).toEqual([30, [{ at: new Date(5) }]]);
+  });
+
+  test("append: the answer of a query has its own change of a date, and not a step's", async () => {
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      const list = await ctx.replicatedVar<{ at: Date }[]>("list", []);
+      await list.append({ at: new Date(1) }, { at: new Date(2) });
+      ctx.onQuery("list", () => {
+        const all = list.value;
+        all[1].at.setTime(20);
+        return all;
+      });
+      await ctx.step("change", ({ abortSignal }) => {
+        list.value[0].at.setTime(10);
+        return once(abortSignal, "abort");
+      });
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const run = await runtime.startWorkflow(workflow);
+    await runtime.sleep("1s");
+    expect(await run.query("list")).toEqual([{ at: new Date(1) }, { at: new Date(20) }]);
+  });
+
+  test("append: a function that makes the next run's input can change a date", async () => {
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, last?: object) => {
+      if (last !== undefined) return last;
+      const list = await ctx.replicatedVar<{ at: Date }[]>("list", []);
+      await list.append({ at: new Date(1) });
+      return ctx.continueAsNew(() => list.value.find(({ at }) => at.setTime(2)));
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    expect(await runtime.runWorkflow(workflow)).toEqual({ at: new Date(2) });
+  });
+
+  test("append: a query finds the dates of one read by identity, and never gets those of another query", async () => {
     const seen: Date[] = [];
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const bids = await ctx.replicatedVar<{ at: Date }[]>("bids", []);
@@ -80,9 +127,10 @@ describeModes(CALL_MODES, (mode, test) => {
       await bids.append({ at: new Date(1) }, { at: new Date(2) });
       await days.append(new Date(1), new Date(2));
       ctx.onQuery("find", () => {
-        const [{ at }, day] = [bids.value[1], days.value[1]];
+        const [allBids, allDays] = [bids.value, days.value];
+        const [{ at }, day] = [allBids[1], allDays[1]];
         seen.push(at, day);
-        return [bids.value.findIndex((bid) => bid.at === at), days.value.indexOf(day)];
+        return [allBids.findIndex((bid) => bid.at === at), allDays.indexOf(day)];
       });
       await ctx.waitForSignal("end");
     });
@@ -95,31 +143,30 @@ describeModes(CALL_MODES, (mode, test) => {
   });
 
   for (const atOnce of [1, 3]) {
-    test(`append: each of ${atOnce} steps at once finds dates by identity, and changes only its own`, async () => {
+    test(`append: each of ${atOnce} steps at once compares and changes its own dates`, async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
         const bids = await ctx.replicatedVar("bids", [{ at: new Date(1) }]);
-        const days = await ctx.replicatedVar<Date[]>("days", []);
         await bids.append({ at: new Date(2) });
-        await days.append(...Array.from({ length: 600 }, (_, day) => new Date(day)));
-        const own = [bids.value[1].at, days.value[1]];
-        const find = (time: number) =>
-          ctx.step("find", async () => {
+        const own = bids.value[1].at;
+        const delay = (ms: number) =>
+          ctx.step("delay", async () => {
             await Promise.resolve();
-            const [{ at }, day] = [bids.value[1], days.value[1]];
+            const all = bids.value;
+            const { at } = all[1];
             await Promise.resolve();
-            const found = [bids.value.findIndex((bid) => bid.at === at), days.value.indexOf(day)];
-            for (const date of [at, day]) date.setTime(time);
+            const bid = all.find((one) => one.at === at);
+            bid?.at.setTime(bid.at.getTime() + ms);
             await Promise.resolve();
-            return [...found, +at, +day];
+            return bid;
           });
         const results = [];
-        for (let round = 0; round < 5; round += 1)
-          results.push(await Promise.all([10, 20, 30].slice(0, atOnce).map(find)));
-        return [results, own.map(Number)];
+        for (let round = 0; round < 2; round += 1)
+          results.push(await Promise.all([10, 20, 30].slice(0, atOnce).map(delay)));
+        return [results, own];
       });
       await using runtime = await openIn(mode, [workflow]);
-      const round = [10, 20, 30].slice(0, atOnce).map((time) => [1, 1, time, time]);
-      expect(await runtime.runWorkflow(workflow)).toEqual([Array(5).fill(round), [2, 1]]);
+      const round = [12, 22, 32].slice(0, atOnce).map((time) => ({ at: new Date(time) }));
+      expect(await runtime.runWorkflow(workflow)).toEqual([[round, round], new Date(2)]);
     });
   }
 

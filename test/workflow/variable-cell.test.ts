@@ -5,7 +5,7 @@
 import { inspect, types } from "node:util";
 import * as fc from "fast-check";
 import { registerType } from "raftwork";
-import { expect, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import { REPLAY_RULES, rulesOf } from "../../src/model/base/replay-rules.ts";
 import type { ValueOutcome } from "../../src/model/commands/command.ts";
 import { decodePayload, encodePayload } from "../../src/model/values/payload-codec.ts";
@@ -33,7 +33,8 @@ function modelOf(calls: readonly Call[]): unknown[] {
 
 function openCell(rules = REPLAY_RULES, isInTurn = () => false) {
   const made: { work: OperationWork; hooks: OperationHooks }[] = [];
-  const lostChange = vi.fn();
+  let step = {};
+  const nextStep = (): void => void (step = {});
   const cell = new VariableCell<unknown[]>("list", {
     limitBytes: 1_000_000,
     rules: rulesOf(rules),
@@ -41,11 +42,9 @@ function openCell(rules = REPLAY_RULES, isInTurn = () => false) {
     grew: () => {},
     enter: () => {},
     isInTurn,
-    queryNumber: () => null,
-    step: () => ({}),
+    otherReader: () => step,
     appendedDates: () => {},
     hasFailedClone: () => false,
-    lostChange,
     assign: (work, hooks) => Promise.resolve(made.push({ work, hooks })),
   });
   const payload = encodePayload([], { field: "list", limitBytes: 10 });
@@ -56,7 +55,7 @@ function openCell(rules = REPLAY_RULES, isInTurn = () => false) {
     const outcome = typeof own === "function" ? own() : own;
     hooks.map?.(decodePayload(outcome.payload, "list"), outcome);
   };
-  return { cell, made, payload, lostChange, commit };
+  return { cell, made, payload, commit, nextStep };
 }
 
 class Cents {
@@ -138,7 +137,7 @@ test.each([0, REPLAY_RULES])(
   `every reader agrees with the model, whatever other readers change (rules %d, SEED=${SEED})`,
   (rules) => {
     const property = fc.property(fc.array(action, { maxLength: 40, size: "max" }), (actions) => {
-      const { cell, made, payload: first } = openCell(rules);
+      const { cell, made, payload: first, nextStep } = openCell(rules);
       const calls: Call[] = [];
       const parts: VariablePart[] = [{ number: 0, isAppend: false, payload: first }];
       const events: ShownEvent[] = [
@@ -192,7 +191,11 @@ test.each([0, REPLAY_RULES])(
           for (let count = 0; count < EAGER_COPIES; count += 1) void cell.value;
         kept = { value: cell.value, text };
         spoil(cell.value);
-        expect([textOf(earlier.value), textOf(cell.value)]).toEqual([earlier.text, text]);
+        expect(textOf(cell.value)).toBe(text);
+        nextStep();
+        expect(textOf(cell.value)).toBe(text);
+        // The readers in a run of 0.5.0 share the appended dates that they hold.
+        if (rulesOf(rules).sharesVariableReads) expect(textOf(earlier.value)).toBe(earlier.text);
         const joined = new JoinedList();
         for (const { payload } of parts) joined.add(payload);
         expect(decodePayload(joined.payload(), "list")).toEqual(committed());
@@ -263,34 +266,75 @@ test.each(["set", "append"])(
   },
 );
 
-test("an appended item with dates is logged and cloned as plain data, and reports a change in place", () => {
-  const { cell, lostChange } = openCell();
+test("an appended item with dates is logged and cloned as plain data", () => {
+  const { cell } = openCell();
   const row = { at: new Date(1), id: 1, times: [new Date(2)] };
   void cell.append(row);
-  const first = () => cell.value[0] as typeof row;
-  first().at.setTime(5);
-  expect([inspect(first()), structuredClone(first())]).toEqual([inspect(row), row]);
-  expect(lostChange).not.toHaveBeenCalled();
-  const held = first();
-  held.at.setTime(held.at.getTime() + 1);
-  expect(held.at).toEqual(row.at);
-  expect(lostChange).toHaveBeenCalled();
+  expect([inspect(cell.value[0]), structuredClone(cell.value[0])]).toEqual([inspect(row), row]);
 });
 
-test("a run of 0.5.0 keeps its own change of an appended date, and never sees that of a query", () => {
-  let isInTurn = true;
-  const { cell } = openCell(4, () => isInTurn);
-  void cell.append(...datedRows(100));
-  for (let id = 0; id < 20; id += 1) {
-    const row = cell.value[id];
-    isInTurn = false;
-    spoil(cell.value);
-    isInTurn = true;
-    expect([row, cell.value.indexOf(row)]).toEqual([{ id, at: new Date(id) }, id]);
-    spoil(row);
-    expect(row).toEqual({ id, at: new Date(-1) });
-    expect(cell.value).toEqual(datedRows(100));
+describe.each(["the function", "a step"])("in %s, appended items", (reader) => {
+  function open() {
+    const { cell } = openCell(REPLAY_RULES, () => reader === "the function");
+    void cell.append(...datedRows(3));
+    return cell as VariableCell<ReturnType<typeof datedRows>>;
   }
+
+  test("have other dates in each read, and the same within one", () => {
+    const cell = open();
+    const [from, until] = [cell.value[1].at, cell.value[1].at];
+    until.setTime(31);
+    expect(+until - +from).toBe(30);
+    const rows = cell.value;
+    const { at } = rows[1];
+    expect(rows.findIndex((row) => row.at === at)).toBe(1);
+  });
+
+  test("keep a change of a date for their holder, and for no later read", () => {
+    const cell = open();
+    const [first, held] = cell.value;
+    for (let count = 0; count < 5; count += 1) {
+      held.at.setTime(held.at.getTime() + 1);
+      expect(cell.value).toEqual(datedRows(3));
+    }
+    expect([+held.at, cell.value.indexOf(first)]).toEqual([6, 0]);
+    expect(cell.value[1]).toBe(cell.value[1]);
+  });
+});
+
+test("a step sees the function's change in an item that it is handed, and changes none of the function's", () => {
+  let isInTurn = true;
+  const { cell } = openCell(REPLAY_RULES, () => isInTurn);
+  void cell.append(...datedRows(3));
+  const rows = cell.value as ReturnType<typeof datedRows>;
+  rows[1].at.setTime(7);
+  const changed = datedRows(3).with(1, { id: 1, at: new Date(7) });
+  isInTurn = false;
+  expect([textOf(rows), textOf(cell.value)]).toEqual([changed, datedRows(3)].map(textOf));
+  spoil(rows);
+  spoil(cell.value);
+  isInTurn = true;
+  expect([rows, cell.value]).toEqual([changed, datedRows(3)]);
+  expect(rows.map((row) => cell.value.indexOf(row))).toEqual([0, -1, 2]);
+});
+
+test.each([4, REPLAY_RULES])("a step finds an item that the function holds (rules %d)", (rules) => {
+  let isInTurn = true;
+  const { cell, commit } = openCell(rules, () => isInTurn);
+  void cell.append(...datedRows(3));
+  commit();
+  const winner = cell.value[2];
+  isInTurn = false;
+  expect(cell.value.indexOf(winner)).toBe(2);
+});
+
+test("a run of 0.5.0 shares appended dates until one is changed", () => {
+  const { cell } = openCell(4, () => true);
+  void cell.append(...datedRows(3));
+  const [row] = cell.value as ReturnType<typeof datedRows>;
+  expect((cell.value[0] as typeof row).at).toBe(row.at);
+  spoil(row);
+  expect([row, cell.value]).toEqual([{ id: 0, at: new Date(-1) }, datedRows(3)]);
 });
 
 test.each(["set", "append"])(
@@ -328,25 +372,6 @@ test("the reads of queries and steps do not decide whether the function gets a l
   expect(types.isProxy(cell.value)).toBe(true);
   isInTurn = true;
   expect(types.isProxy(cell.value)).toBe(false);
-});
-
-test.each([
-  { kind: "in items", items: datedRows(200), dateOf: (row) => row.at },
-  { kind: "as items", items: datedRows(200).map(({ at }) => at), dateOf: (at) => at },
-])("the function finds dates $kind by identity, whatever a query changes", ({ items, dateOf }) => {
-  let isInTurn = true;
-  const { cell, commit } = openCell(REPLAY_RULES, () => isInTurn);
-  void cell.append(...items);
-  for (let id = 0; id < 12; id += 1) {
-    const date = dateOf(cell.value[id]);
-    if (id === 0) commit();
-    isInTurn = false;
-    spoil(cell.value);
-    isInTurn = true;
-    expect([+date, cell.value.findIndex((one) => dateOf(one) === date)]).toEqual([id, id]);
-    spoil(date);
-    expect(cell.value.map(dateOf)).toEqual(items.map(dateOf));
-  }
 });
 
 test("the dashboard shows the start and the size of a list whose appends are long", () => {

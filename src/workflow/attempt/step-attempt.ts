@@ -12,7 +12,7 @@ import {
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { isThenable } from "../../util/thenable.ts";
 import type { StepWork } from "../execution/operation.ts";
-import type { StepReaders } from "../execution/step-readers.ts";
+import type { StepReader, StepReaders } from "../execution/step-readers.ts";
 import { type AttemptSpan, activeTracing } from "../execution/tracing.ts";
 import { SPREADABLE, StepRun, type StepRunOptions, type StepRunOwner } from "./step-run.ts";
 import type { StepStreams } from "./step-streams.ts";
@@ -66,6 +66,7 @@ export class StepAttempt {
   readonly #options: StepAttemptOptions;
   #clock: AttemptClock | null = null;
   #span: AttemptSpan | null = null;
+  #reader: StepReader | undefined;
 
   constructor(options: StepAttemptOptions) {
     this.#options = options;
@@ -99,8 +100,8 @@ export class StepAttempt {
     this.#span = span;
     let result: unknown;
     let pending: Promise<unknown> | null = null;
-    const readers = slot.executor?.operations.stepReaders;
-    const fn = readers?.started(work.fn, slot.closures === 0) ?? work.fn;
+    this.#reader = slot.executor?.operations.stepReaders?.started(slot.closures === 0);
+    const fn = this.#reader?.around(work.fn) ?? work.fn;
     slot.closures += 1;
     try {
       const context = new Proxy(this.step, SPREADABLE);
@@ -230,7 +231,9 @@ export class StepAttempt {
     if (this.#options.hasEnded) return;
     this.#markEnded();
     this.#span?.end(end);
-    this.#options.owner.attemptEnded(this, end);
+    const { owner } = this.#options;
+    if (this.#reader === undefined) owner.attemptEnded(this, end);
+    else this.#reader.end(owner.attemptEnded.bind(owner, this, end));
   }
 
   #markEnded(): void {

@@ -344,7 +344,7 @@ export class RunExecutor implements TurnTaker {
   callBetweenTurns<T>(read: () => T): T {
     const before = this.#state;
     this.#state = "querying";
-    this.queries.calls += 1;
+    this.queries.call = {};
     try {
       return detached(read);
     } finally {

@@ -26,9 +26,11 @@ import type {
   Update,
 } from "../../model/commands/command.ts";
 import { failureOf, isInstance } from "../../model/failure.ts";
+import { copyUnchecked } from "../../model/values/deep-copy.ts";
 import { encodeChecked, type PayloadOptions } from "../../model/values/payload-codec.ts";
 import { InvariantError } from "../../util/assert.ts";
 import { notedForAgents } from "./context/agent-support.ts";
+import { callReader } from "./context/queries.ts";
 import { checkBoolean } from "./context/scope-operations.ts";
 import { deliverMessage } from "./context/waits.ts";
 import { sourcesOf } from "./error-sources.ts";
@@ -287,7 +289,10 @@ export class Continuation {
     const { version = run.workflowVersion, validates } = checkContinueOptions(options);
     const cancelledBy = operations.root.cancelledBy ?? scope.cancelledBy;
     if (cancelledBy !== null) return suppressUnhandled(Promise.reject(cancelledBy));
-    const late = (): unknown => this.#executor.callBetweenTurns(input as () => unknown);
+    const make = input as () => unknown;
+    // Copied within the call, because the dates of appended items depend on who reads them.
+    const late = (): unknown =>
+      callReader(this.#executor, () => (operations.stepReaders ? copyUnchecked(make()) : make()));
     const isFunction = typeof input === "function";
     // If the function passes on its own input object, assume that this is the state that its handlers change, and so not a copy.
     const isOwn = typeof input === "object" && input === this.#executor.call.input;

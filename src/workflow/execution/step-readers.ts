@@ -1,42 +1,73 @@
 /**
- * Tells which step of a run reads a variable, so that each gets its own dates from an appended list (context/variable-reads.ts).
+ * Tells which attempt of a run reads a variable, so that each gets its own dates from an appended list (context/variable-reads.ts).
  *
  * Only an async context can tell parallel steps apart, and up to Node 22 that slows all promises of the process. So an attempt gets one
  * only if its run has such a list and another of its attempts is in progress.
+ *
+ * Caveat: a pool that calls a step's callback in another context makes it count as another attempt.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { StepFn } from "../../api/context.ts";
 
-const CURRENT_READER = new AsyncLocalStorage<object>();
-let readersInProgress = 0;
+const CONTEXT = new AsyncLocalStorage<StepReader>();
+let contextsInUse = 0;
+/** The reader of a synchronous call, which takes precedence over the async context. */
+let calling: StepReader | null = null;
 
-/** The attempts of one run on this node, as readers. */
-export class StepReaders {
-  /** Stands for the attempt that started while no other was in progress. */
-  #first: object = {};
+/** One attempt, as a reader. */
+export class StepReader {
+  readonly #needsContext: boolean;
+  hasEnded = false;
 
-  /** An object that stands for the running attempt. */
-  get current(): object {
-    return CURRENT_READER.getStore() ?? this.#first;
+  constructor(needsContext: boolean) {
+    this.#needsContext = needsContext;
   }
 
-  /** Called when an attempt starts. Returns the function to call in place of `fn`. */
-  started(fn: StepFn<unknown>, isAlone: boolean): StepFn<unknown> {
-    if (!isAlone) return inOwnContext(fn);
-    this.#first = {};
-    return fn;
+  /** Returns the function that the attempt calls in place of `fn`. */
+  around(fn: StepFn<unknown>): StepFn<unknown> {
+    if (!this.#needsContext) return (step) => callAs(this, () => fn(step));
+    return (step) =>
+      CONTEXT.run(this, async () => {
+        contextsInUse += 1;
+        try {
+          return await callAs(this, () => fn(step));
+        } finally {
+          contextsInUse -= 1;
+          if (contextsInUse === 0) CONTEXT.disable();
+        }
+      });
+  }
+
+  /** Calls `report`, which encodes the attempt's result. That may have items whose dates the attempt has changed. */
+  end(report: () => void): void {
+    this.hasEnded = true;
+    callAs(this, report);
   }
 }
 
-function inOwnContext(fn: StepFn<unknown>): StepFn<unknown> {
-  return (step) =>
-    CURRENT_READER.run({}, async () => {
-      readersInProgress += 1;
-      try {
-        return await fn(step);
-      } finally {
-        readersInProgress -= 1;
-        if (readersInProgress === 0) CURRENT_READER.disable();
-      }
-    });
+function callAs<T>(reader: StepReader, fn: () => T): T {
+  const outer = calling;
+  calling = reader;
+  try {
+    return fn();
+  } finally {
+    calling = outer;
+  }
+}
+
+/** The attempts of one run on this node. */
+export class StepReaders {
+  /** The attempt that started while no other was in progress. It stands for all code without a context. */
+  #first = new StepReader(false);
+
+  /** The attempt whose code is running. */
+  get current(): StepReader {
+    if (this.#first.hasEnded) this.#first = new StepReader(false);
+    return calling ?? CONTEXT.getStore() ?? this.#first;
+  }
+
+  /** Returns the reader for an attempt that starts. */
+  started(isAlone: boolean): StepReader {
+    return isAlone ? (this.#first = new StepReader(false)) : new StepReader(true);
+  }
 }

@@ -45,8 +45,8 @@ export const QUERY_NEXT_RUN: Uint8Array = new Uint8Array(0);
 
 /** The query handlers of one run on this node. */
 export class Queries {
-  /** Counts the calls between turns, also those of validators. Each gets its own dates from a variable. */
-  calls = 0;
+  /** Stands for the latest call between turns, also that of a validator. Each gets its own dates from a variable. */
+  call: object | null = null;
   /** Set once such a call has failed to clone a value. Variables then return no lazy copies to these calls. */
   declare hasFailedClone?: true;
   readonly #handlers = new SmallMap<QueryHandler>();
@@ -94,8 +94,8 @@ export function handleQueries(
   executor.queries.handle(name, { scope, answer: answer as (input: unknown) => unknown });
 }
 
-/** Calls the handler of a query or a validator. If that fails to clone a value, which may be a lazy copy, it gets ordinary copies. */
-export function callReader(executor: ContextHost, read: () => unknown): unknown {
+/** Calls user code that only reads, such as a query. If that fails to clone a value, which may be a lazy copy, it gets ordinary copies. */
+export function callReader<T>(executor: ContextHost, read: () => T): T {
   try {
     return executor.callBetweenTurns(read);
   } catch (error) {
@@ -136,8 +136,11 @@ export function answerQuery(
   const limitBytes = payloadLimit(executor.run, executor.settings.payloadBytesMax);
   try {
     const decodedInput = decodePayload(input, `input of query ${JSON.stringify(name)}`);
-    const answer = callReader(executor, () => handler.answer(decodedInput));
-    return encodeChecked(assertNoPromise(answer, field), { field, limitBytes }).payload;
+    // Encoded within the call, because the dates of appended items depend on who reads them.
+    return callReader(executor, () => {
+      const answer = assertNoPromise(handler.answer(decodedInput), field);
+      return encodeChecked(answer, { field, limitBytes }).payload;
+    });
   } catch (cause) {
     throw new QueryFailedError({ workflowId, queryName: name, cause });
   }

@@ -34,16 +34,20 @@ import { countedAs } from "../scope.ts";
 import { StepReaders } from "../step-readers.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
 import {
+  AppendedDates,
   itemsIn,
   ListTemplate,
   type OlderPart,
   OlderReads,
-  type Readers,
   read,
   templateOf,
 } from "./variable-reads.ts";
 
-export interface VariableOptions extends Readers {
+export interface VariableOptions {
+  /** Returns true in the function, its handlers and its conditions; false in a step or a query. */
+  readonly isInTurn: () => boolean;
+  /** Returns an object that stands for the running step or query. */
+  readonly otherReader: () => object;
   readonly limitBytes: number;
   /** Once rewrites of a growing value have taken this many bytes of the history, `grew` is called, once, to warn the user. */
   readonly rewrittenBytesMax: number;
@@ -65,8 +69,6 @@ export interface VariableOptions extends Readers {
 
 const GROWS =
   "a variable is stored whole with each assignment and keeps growing, which fills the history; use append() for a list, or a plain let";
-const LOST_CHANGE =
-  "a date of an appended item was changed in place, which does not change the item; keep the date in a const, or use update()";
 
 /** One assignment or append, with its decoded value cached for reads. */
 interface Part extends Assignment, OlderPart {
@@ -100,6 +102,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   /** Numbers of reads since the whole value was last assigned. Steps and queries count apart, because a replay lacks them. */
   #turnReads = 0;
   #otherReads = 0;
+  #dates: AppendedDates | null = null;
   #older: OlderReads<Part> | null = null;
   #growth: GrowthWatch | null = null;
 
@@ -111,11 +114,11 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   get value(): T {
     const parts = this.#options.rules.readsOwnAssignments ? this.#parts() : this.#consumed;
     const { rules, isInTurn, hasFailedClone } = this.#options;
-    if (!rules.sharesVariableReads && isInTurn())
+    if (!rules.sharesVariableReads)
       return (this.#older ??= new OlderReads<Part>(this.#decode.bind(this))).read(parts) as T;
     const [first] = parts;
     const reads = isInTurn() ? (this.#turnReads += 1) : (this.#otherReads += 1);
-    const isLazy = rules.sharesVariableReads && reads > EAGER_COPIES && !hasFailedClone();
+    const isLazy = reads > EAGER_COPIES && !hasFailedClone();
     if (first !== undefined && parts.length === 1) return read(this.#template(first), isLazy) as T;
     return this.#joined(parts).read(isLazy) as T;
   }
@@ -188,7 +191,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
       addAssignment(this.#parts(), made);
       this.#pending.add(made);
       this.#older?.changed(made);
-      if (isAppend) this.#appended(made);
+      if (isAppend && this.#options.rules.sharesVariableReads) this.#appended(made);
     }
     const revert = (): void => {
       if (made !== null && this.#pending.delete(made)) this.#changed();
@@ -277,8 +280,11 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   }
 
   #joined(parts: readonly Part[]): ListTemplate {
-    if (this.#list === null || parts[this.#list.count - 1] !== this.#list.last)
-      this.#list = { template: new ListTemplate(this.#options), count: 0, last: undefined };
+    if (this.#list === null || parts[this.#list.count - 1] !== this.#list.last) {
+      const { isInTurn, otherReader } = this.#options;
+      this.#dates ??= new AppendedDates(() => (isInTurn() ? null : otherReader()));
+      this.#list = { template: new ListTemplate(this.#dates), count: 0, last: undefined };
+    }
     const list = this.#list;
     for (; list.count < parts.length; list.count += 1) {
       list.last = parts[list.count] as Part;
@@ -303,7 +309,6 @@ export function openVariable<T>(
   const { executor, scope } = calls;
   const base = countedAs("var", name);
   const { rules } = executor.call;
-  let hasLostChange = false;
   const stepReaders = (): StepReaders => (executor.operations.stepReaders ??= new StepReaders());
   const cell = new VariableCell<T>(name, {
     rules,
@@ -312,16 +317,12 @@ export function openVariable<T>(
     grew: (valueBytes) => {
       executor.logger.warn({ variable: name, valueBytes }, GROWS);
     },
-    lostChange: () => {
-      if (!hasLostChange) executor.logger.warn({ variable: name }, LOST_CHANGE);
-      hasLostChange = true;
-    },
     enter: (call) => {
       executor.enter(call);
     },
     isInTurn: () => executor.state === "turn" || executor.state === "evaluating",
-    queryNumber: () => (executor.state === "querying" ? executor.queries.calls : null),
-    step: () => stepReaders().current,
+    otherReader: () =>
+      (executor.state === "querying" ? executor.queries.call : null) ?? stepReaders().current,
     appendedDates: stepReaders,
     hasFailedClone: () =>
       executor.operations.hasFailedClone === true ||

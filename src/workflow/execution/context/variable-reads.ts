@@ -17,10 +17,9 @@ class Unshared {
   readonly keys: (string | number)[] | null;
   /** Number of fields and items that a copy takes. */
   size: number;
-  /** The function's copy of a date. */
-  shared: Date | undefined;
-  /** The form with getters that an item of a list has. */
+  /** The form with getters that an item of a list has, and its position there. */
   sealed: object | undefined;
+  index = 0;
 
   constructor(source: object, keys: (string | number)[] | null, size: number) {
     this.source = source as Container;
@@ -57,12 +56,9 @@ export function itemsIn(template: unknown): readonly unknown[] | null {
 }
 
 /** Returns a frozen copy of the value of a template. */
-export function read(
-  template: unknown,
-  isLazy: boolean,
-  readPart: (part: unknown) => unknown = isLazy ? readLazily : readAll,
-): unknown {
+export function read(template: unknown, isLazy: boolean): unknown {
   if (!(template instanceof Unshared)) return template;
+  const readPart = isLazy ? readLazily : readAll;
   const { source, keys, size } = template;
   if (keys === null) return deepCopy(source);
   if (isLazy && size > EAGER_SIZE_MAX) return lazyCopy(source, readPart, true);
@@ -73,24 +69,6 @@ export function read(
 
 const readLazily = (template: unknown): unknown => read(template, true);
 const readAll = (template: unknown): unknown => read(template, false);
-
-function isDate(template: unknown): template is Unshared {
-  return template instanceof Unshared && types.isDate(template.source);
-}
-
-/** The copies of dates that one query or step has, by their templates. */
-type Dates = Map<Unshared, Date>;
-
-/** Returns a reader's copy of a date, or a new one if it has none or has changed it. Without `dates`, the reader is the function. */
-function dateOf(template: Unshared, dates: Dates | null): Date {
-  const time = (template.source as unknown as Date).getTime();
-  const copy = dates === null ? template.shared : dates.get(template);
-  if (copy?.getTime() === time) return copy;
-  const date = new Date(time);
-  if (dates === null) template.shared = date;
-  else dates.set(template, date);
-  return date;
-}
 
 /** True if dates are the only unshared parts of a template. */
 function hasOnlyDates({ source, keys }: Unshared): boolean {
@@ -104,103 +82,135 @@ const INSPECTION = {
   },
 };
 
-/** The code that reads a variable. */
-export interface Readers {
-  /** Returns true in the function, its handlers and its conditions; false in a step or a query. */
-  readonly isInTurn: () => boolean;
-  /** Identifies the running call of a query or validator. Returns null in other code. */
-  readonly queryNumber: () => number | null;
-  /** Returns an object that stands for the running step. */
-  readonly step: () => object;
-  /** Called when a reader changes a date, and then reads it from the same item of a list again. */
-  readonly lostChange: () => void;
+/** A date in the sealed form of an item. */
+interface DateField {
+  readonly item: Unshared;
+  readonly time: number;
+}
+
+/** What one reader has of the dates in a list. */
+class Reading {
+  /** The dates that it has got since its last read. */
+  readonly dates: Map<DateField, Date> = new Map();
+  /** The dates that it has changed before that. They stay in the forms that it had, which its later reads replace. */
+  readonly changed: WeakMap<DateField, Date> = new WeakMap();
+  /** The forms that replace those. Empty for the function, whose forms are the shared ones. */
+  readonly forms: Map<Unshared, object> = new Map();
 }
 
 /**
- * The template of a list that grows. All reads share its items, also those with dates, because code scans such a list after each append
- * and compares the items of different reads. So each date in an item is a getter. The function gets the same date each time, so that it
- * can compare dates too. So does each query and each step, but none gets those of another reader.
+ * The dates in the appended items of one variable. All reads share those items, because code scans a list after each append and compares
+ * the items of different reads. So each date is a getter, which returns the same copy to a reader until it reads the variable again.
  */
+export class AppendedDates {
+  readonly #reader: () => object | null;
+  readonly #function = new Reading();
+  readonly #others = new WeakMap<object, Reading>();
+
+  /** `reader` returns an object that stands for the running step or query; null in the function, its handlers and its conditions. */
+  constructor(reader: () => object | null) {
+    this.#reader = reader;
+  }
+
+  /** Returns a new, frozen form of an item whose only unshared parts are dates. */
+  seal(item: Unshared, { source, keys }: Unshared = item): object {
+    const form = shallowCopy(source);
+    for (const key of keys ?? []) {
+      const part = source[key] as Unshared;
+      if (part.keys !== null) form[key] = this.seal(item, part);
+      else {
+        const get = this.#dateOf.bind(this, { item, time: Number(part.source) });
+        Object.defineProperty(form, key, { get });
+      }
+    }
+    return Object.freeze(Object.defineProperty(form, inspect.custom, INSPECTION));
+  }
+
+  /**
+   * Called for each read. Returns the forms that replace items in which the reader would see a changed date. Only the function's become
+   * the shared ones, because a replay lacks the other readers.
+   */
+  renew(): { readonly forms: ReadonlyMap<Unshared, object>; readonly areShared: boolean } {
+    const reading = this.#reading();
+    const areShared = reading === this.#function;
+    const forms = areShared ? new Map<Unshared, object>() : reading.forms;
+    for (const [field, date] of reading.dates) {
+      if (date.getTime() === field.time) continue;
+      reading.changed.set(field, date);
+      forms.set(field.item, this.seal(field.item));
+    }
+    reading.dates.clear();
+    if (!areShared)
+      for (const [{ item, time }, date] of this.#function.dates)
+        if (date.getTime() !== time && !forms.has(item)) forms.set(item, this.seal(item));
+    return { forms, areShared };
+  }
+
+  #reading(): Reading {
+    const reader = this.#reader();
+    if (reader === null) return this.#function;
+    const reading = this.#others.get(reader) ?? new Reading();
+    this.#others.set(reader, reading);
+    return reading;
+  }
+
+  #dateOf(field: DateField): Date {
+    const reading = this.#reading();
+    const own = reading.dates.get(field) ?? reading.changed.get(field);
+    if (own !== undefined) return own;
+    // A step or query that uses an item which the function holds sees the function's change.
+    const held = this.#function.dates.get(field) ?? this.#function.changed.get(field);
+    const date = new Date(held?.getTime() ?? field.time);
+    reading.dates.set(field, date);
+    return date;
+  }
+}
+
+/** The template of a list that grows. */
 export class ListTemplate {
-  readonly #items = new Unshared([], [], 1);
-  readonly #readers: Readers;
-  /** True if some item is itself a date. */
-  #hasDates = false;
+  #items = new Unshared([], [], 1);
+  readonly #dates: AppendedDates;
+  #hasSealed = false;
   /** The result of all reads while every item is shared. */
   #frozen: unknown = null;
-  #reads = 0;
-  /** The dates of the latest query. */
-  #query: { readonly number: number; readonly dates: Dates } | null = null;
-  #steps: WeakMap<object, Dates> | null = null;
 
-  constructor(readers: Readers) {
-    this.#readers = readers;
+  constructor(dates: AppendedDates) {
+    this.#dates = dates;
   }
 
   /** Adds the items of a template. It has none if the assignment that made the variable a list was refused. */
   append(template: unknown): void {
     for (const item of itemsIn(template) ?? []) {
-      const isSealed = item instanceof Unshared && item.keys !== null && hasOnlyDates(item);
-      this.#items.push(isSealed ? (item.sealed ??= this.#sealed(item)) : item);
-      this.#hasDates ||= isDate(item);
+      if (item instanceof Unshared && item.keys !== null && hasOnlyDates(item)) {
+        this.#hasSealed = true;
+        item.index = itemsIn(this.#items)?.length ?? 0;
+        this.#items.push((item.sealed ??= this.#dates.seal(item)));
+      } else this.#items.push(item);
     }
     this.#frozen = null;
   }
 
   /** Returns a frozen copy. */
   read(isLazy: boolean): unknown {
-    this.#reads += 1;
-    if (this.#hasDates) {
-      const dates = this.#readerDates();
-      // Not lazy for the function, or a query that looks at its copy would decide which dates that has.
-      const isLazyCopy = isLazy && dates !== null;
-      return read(this.#items, isLazyCopy, (item) =>
-        isDate(item) ? dateOf(item, dates) : read(item, isLazyCopy),
-      );
+    const renewed = this.#hasSealed ? this.#dates.renew() : null;
+    if (renewed !== null && renewed.forms.size > 0) {
+      const items = this.#with(renewed.forms);
+      if (!renewed.areShared) return read(items, isLazy);
+      for (const [item, form] of renewed.forms) item.sealed = form;
+      this.#items = items;
+      this.#frozen = null;
     }
     return this.#items.keys?.length
       ? read(this.#items, isLazy)
       : (this.#frozen ??= readAll(this.#items));
   }
 
-  /** Returns the dates of the running query or step; null in the function, whose dates are in the templates. */
-  #readerDates(): Dates | null {
-    if (this.#readers.isInTurn()) return null;
-    const number = this.#readers.queryNumber();
-    if (number !== null) {
-      if (this.#query?.number !== number) this.#query = { number, dates: new Map() };
-      return this.#query.dates;
-    }
-    const step = this.#readers.step();
-    const dates: Dates = (this.#steps ??= new WeakMap()).get(step) ?? new Map();
-    this.#steps.set(step, dates);
-    return dates;
-  }
-
-  #sealed({ source, keys }: Unshared): object {
+  /** Returns the items with other forms. It copies them, because the source of a lazy copy must not change. */
+  #with(forms: ReadonlyMap<Unshared, object>): Unshared {
+    const { source, keys, size } = this.#items;
     const copy = shallowCopy(source);
-    for (const key of keys ?? []) {
-      const part = source[key] as Unshared;
-      if (part.keys !== null) copy[key] = this.#sealed(part);
-      else Object.defineProperty(copy, key, { get: this.#getterOf(part) });
-    }
-    return Object.freeze(Object.defineProperty(copy, inspect.custom, INSPECTION));
-  }
-
-  #getterOf(template: Unshared): () => Date {
-    const time = Number(template.source);
-    // Two dates, because `item.at.setDate(item.at.getDate() + 1)` changes the one before the last.
-    let last: Date | null = null;
-    let previous: Date | null = null;
-    let reads = 0;
-    return () => {
-      if (reads !== this.#reads) last = previous = null;
-      if ((last?.getTime() ?? time) !== time || (previous?.getTime() ?? time) !== time)
-        this.#readers.lostChange();
-      reads = this.#reads;
-      previous = last;
-      return (last = dateOf(template, this.#readerDates()));
-    };
+    for (const [{ index, sealed }, form] of forms) if (copy[index] === sealed) copy[index] = form;
+    return new Unshared(copy, keys, size);
   }
 }
 
@@ -214,7 +224,7 @@ export interface OlderPart {
   frozen?: { value: unknown; dates: { date: Date; time: number }[] } | undefined;
 }
 
-/** The reads of the function without the rule `sharesVariableReads`. Histories depend on exactly which of their objects are identical. */
+/** All reads without the rule `sharesVariableReads`. Histories and steps depend on exactly which of their objects are identical. */
 export class OlderReads<Part extends OlderPart> {
   readonly #decode: (part: Part) => unknown;
   /** The last list of several parts, if it is frozen completely. */
