@@ -290,6 +290,18 @@ describe.each(["the function", "a step"])("in %s, appended items", (reader) => {
     expect(rows.findIndex((row) => row.at === at)).toBe(1);
   });
 
+  test("keep a change of a date whose new time is computed from the list", () => {
+    const cell = open();
+    void cell.append(...datedRows(100));
+    const held = cell.value.filter(({ at }) => +at === 1)[0];
+    held.at.setTime(cell.value.length + held.at.getTime());
+    expect(+held.at).toBe(104);
+    const [first] = cell.value;
+    first.at.setTime(Math.max(...cell.value.map(({ at }) => +at)));
+    expect(cell.value).toEqual([...datedRows(3), ...datedRows(100)]);
+    expect([+first.at, +held.at]).toEqual([99, 104]);
+  });
+
   test("keep a change of a date for their holder, and for no later read", () => {
     const cell = open();
     const [first, held] = cell.value;
@@ -297,8 +309,8 @@ describe.each(["the function", "a step"])("in %s, appended items", (reader) => {
       held.at.setTime(held.at.getTime() + 1);
       expect(cell.value).toEqual(datedRows(3));
     }
-    expect([+held.at, cell.value.indexOf(first)]).toEqual([6, 0]);
-    expect(cell.value[1]).toBe(cell.value[1]);
+    const next = cell.value[1];
+    expect([+held.at, cell.value.indexOf(first), cell.value.indexOf(next)]).toEqual([6, 0, 1]);
   });
 });
 

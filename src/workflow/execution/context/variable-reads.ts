@@ -88,14 +88,78 @@ interface DateField {
   readonly time: number;
 }
 
+/** A reader's copy of a date. */
+interface DateCopy {
+  readonly field: DateField;
+  readonly date: Date;
+}
+
+/** Numbers of copies that stay watched after a read: the last ones that were used before it, and in all. More would slow every read. */
+const WATCHED = { perRead: 4, max: 32 };
+
+const isChanged = ({ field, date }: DateCopy): boolean => date.getTime() !== field.time;
+
 /** What one reader has of the dates in a list. */
 class Reading {
-  /** The dates that it has got since its last read. */
-  readonly dates: Map<DateField, Date> = new Map();
-  /** The dates that it has changed before that. They stay in the forms that it had, which its later reads replace. */
-  readonly changed: WeakMap<DateField, Date> = new WeakMap();
-  /** The forms that replace those. Empty for the function, whose forms are the shared ones. */
+  /** The forms that replace items whose dates it has changed. Empty for the function, whose forms are the shared ones. */
   readonly forms: Map<Unshared, object> = new Map();
+  /** The copies that it has got since its last read. */
+  readonly #current = new Map<DateField, DateCopy>();
+  /** The last of those that it has used, as a ring. */
+  #used: DateCopy[] = [];
+  #uses = 0;
+  /** Earlier copies that it may be about to change, as in `item.at.setTime(list.value.length)`. */
+  #watched: DateCopy[] = [];
+  /** The copies that it had changed at a read. They stay in the forms that it had then. */
+  #changed: WeakMap<DateField, Date> | null = null;
+
+  /** Returns the reader's copy of a date. A new copy has the time that `source` has given that date. */
+  dateOf(field: DateField, source: Reading): Date {
+    const changed = this.#changedDate(field);
+    if (changed !== undefined) return changed;
+    let copy = this.#current.get(field);
+    if (copy === undefined) {
+      const held = source === this ? undefined : source.#find(field);
+      this.#current.set(field, (copy = { field, date: new Date(held?.getTime() ?? field.time) }));
+    }
+    this.#used[this.#uses % WATCHED.perRead] = copy;
+    this.#uses += 1;
+    return copy.date;
+  }
+
+  /** Returns the copies that it has changed since its last read. */
+  changes(): DateCopy[] {
+    const changes = this.#watched.filter(isChanged);
+    for (const copy of this.#current.values()) if (isChanged(copy)) changes.push(copy);
+    return changes;
+  }
+
+  /** Called for each of its reads. Returns the same as `changes`. */
+  renew(): DateCopy[] {
+    const changes = this.changes();
+    for (const { field, date } of changes)
+      (this.#changed ??= new WeakMap()).set(field, this.#changedDate(field) ?? date);
+    if (changes.length === 0 && this.#uses === 0) return changes;
+    this.#watched = [...this.#watched, ...new Set(this.#used)]
+      .filter(({ field }) => !this.#changed?.has(field))
+      .slice(-WATCHED.max);
+    this.#current.clear();
+    this.#used = [];
+    this.#uses = 0;
+    return changes;
+  }
+
+  #find(field: DateField): Date | undefined {
+    return this.#changedDate(field) ?? this.#current.get(field)?.date;
+  }
+
+  /** Returns a copy from before the last read that the reader has changed. */
+  #changedDate(field: DateField): Date | undefined {
+    const changed = this.#changed?.get(field);
+    if (changed !== undefined) return changed;
+    for (const copy of this.#watched) if (copy.field === field && isChanged(copy)) return copy.date;
+    return undefined;
+  }
 }
 
 /**
@@ -134,35 +198,24 @@ export class AppendedDates {
     const reading = this.#reading();
     const areShared = reading === this.#function;
     const forms = areShared ? new Map<Unshared, object>() : reading.forms;
-    for (const [field, date] of reading.dates) {
-      if (date.getTime() === field.time) continue;
-      reading.changed.set(field, date);
-      forms.set(field.item, this.seal(field.item));
-    }
-    reading.dates.clear();
+    for (const { field } of reading.renew()) forms.set(field.item, this.seal(field.item));
     if (!areShared)
-      for (const [{ item, time }, date] of this.#function.dates)
-        if (date.getTime() !== time && !forms.has(item)) forms.set(item, this.seal(item));
+      for (const { field } of this.#function.changes())
+        if (!forms.has(field.item)) forms.set(field.item, this.seal(field.item));
     return { forms, areShared };
   }
 
   #reading(): Reading {
     const reader = this.#reader();
     if (reader === null) return this.#function;
-    const reading = this.#others.get(reader) ?? new Reading();
-    this.#others.set(reader, reading);
+    let reading = this.#others.get(reader);
+    if (reading === undefined) this.#others.set(reader, (reading = new Reading()));
     return reading;
   }
 
+  /** A step or query that uses an item which the function holds sees the function's change. */
   #dateOf(field: DateField): Date {
-    const reading = this.#reading();
-    const own = reading.dates.get(field) ?? reading.changed.get(field);
-    if (own !== undefined) return own;
-    // A step or query that uses an item which the function holds sees the function's change.
-    const held = this.#function.dates.get(field) ?? this.#function.changed.get(field);
-    const date = new Date(held?.getTime() ?? field.time);
-    reading.dates.set(field, date);
-    return date;
+    return this.#reading().dateOf(field, this.#function);
   }
 }
 
