@@ -107,6 +107,7 @@ export interface RunSummary {
  * - `queue`, `worker`: a step queue, or every node that may run the step, has no capacity.
  * - `label`: no node with the step's label is reachable and able to run it.
  * - `graph`: its graph does not let the node start.
+ * - `stateCopies`: the running nodes of its graph hold as many copies of the state as the heap allows.
  * - `clusterHeld`: the cluster is held after a restore.
  * - `isolation`: it was in flight at several crashes, and such steps start one at a time.
  * - `draining`: the leader is about to stop or to transfer leadership.
@@ -124,6 +125,7 @@ export const STEP_WAITS = [
   "worker",
   "label",
   "graph",
+  "stateCopies",
   "clusterHeld",
   "isolation",
   "draining",
@@ -181,7 +183,7 @@ export interface WaitingBehind {
 /** The executions of a graph node that wait for the same reason. */
 export interface GraphWait {
   readonly nodeName: string;
-  /** `delay`, `canStart`, `concurrency` or `join`; in a `flow` node the kind of its operation, such as `signal`. Over HTTP also `queue`. */
+  /** `delay`, `canStart`, `concurrency`, `stateCopies` or `join`; in a `flow` node the kind of its operation, such as `signal`. Over HTTP also `queue`. */
   readonly waitsFor: string;
   /** The nodes that a join lacks, or the names of the operations; at most 10. */
   readonly names: readonly string[];

@@ -117,6 +117,16 @@ export interface StepQueue extends QueueLimits {
   readonly name: string;
 }
 
+/** The step queue with which a graph's run limits its copies of the state. Its steps share this object, so they all see a new limit. */
+export class RunStepQueue implements StepQueue {
+  readonly name: string;
+  concurrency = 1;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+}
+
 /** Validates the queues of a step. @throws {InvalidArgumentError} naming the invalid queue. */
 export function checkStepQueues(
   input: Queue | readonly Queue[] | undefined,
@@ -128,6 +138,7 @@ export function checkStepQueues(
 }
 
 function stepQueue(options: Queue, field: string): StepQueue {
+  if (options instanceof RunStepQueue) return options;
   const { name, limits } = checkQueue(options, field);
   // No spread, which would take more memory for each waiting step.
   const { concurrency, rate, keyConcurrency, keyRate } = limits;

@@ -77,12 +77,17 @@ export class Joins {
 
   /** Records that a node is pending. */
   opened(nodeName: string): void {
-    this.#open.set(nodeName, (this.#open.get(nodeName) ?? 0) + 1);
+    this.#open.set(nodeName, this.openCount(nodeName) + 1);
+  }
+
+  /** Returns the number of items of a node that have not ended. */
+  openCount(nodeName: string): number {
+    return this.#open.get(nodeName) ?? 0;
   }
 
   /** Records that a node has run or never will. */
   closed(nodeName: string): void {
-    this.#open.set(nodeName, (this.#open.get(nodeName) ?? 0) - 1);
+    this.#open.set(nodeName, this.openCount(nodeName) - 1);
     for (const [join, names] of this.#lists) {
       if (names.includes(nodeName)) this.#ended.get(join)?.add(nodeName);
     }
@@ -126,7 +131,7 @@ export class Joins {
   }
 
   #isDone(nodeName: string): boolean {
-    return (this.#open.get(nodeName) ?? 0) === 0;
+    return this.openCount(nodeName) === 0;
   }
 }
 

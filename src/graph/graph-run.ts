@@ -1,9 +1,10 @@
 /** The handle of a graph run, for the runtime and for the client. */
-import type { HistoryEvent } from "../api/description.ts";
+import type { GraphWait, HistoryEvent, PendingOperation } from "../api/description.ts";
 import type { GraphExecution, GraphRun, GraphSnapshot, GraphStatus } from "../api/graph.ts";
 import { oneOf, optionsObject } from "../api/options.ts";
 import type { WorkflowRun } from "../api/run.ts";
 import { GRAPH_QUERIES } from "../model/base/names.ts";
+import { operationName } from "../view/operation-name.ts";
 import type { GraphReport } from "./graph-report.ts";
 import { refuse } from "./refuse.ts";
 
@@ -67,11 +68,13 @@ async function* eventsOf(run: WorkflowRun): AsyncGenerator<HistoryEvent, void, u
 }
 
 async function statusOf<State>(run: WorkflowRun<State>): Promise<GraphStatus<State>> {
-  const { workflowId, status, pausedAt, pauseReason } = await run.describe();
+  const { workflowId, status, pausedAt, pauseReason, pendingOperations } = await run.describe();
   const answer = (await run.query(GRAPH_QUERIES.status, status !== "running")) as GraphReport;
   const { executed, executing, nodes: _nodes, ...report } = answer;
+  const limited = pendingOperations.filter(({ waitingFor }) => waitingFor === "stateCopies");
   return {
     ...report,
+    waits: limited.length === 0 ? report.waits : [...report.waits, ...stepWaitsOf(limited)],
     workflowId,
     status,
     pausedAt,
@@ -80,6 +83,22 @@ async function statusOf<State>(run: WorkflowRun<State>): Promise<GraphStatus<Sta
     executed: await executedOf(run, executed),
     executing: executing.map(({ nodeName }) => nodeName),
   };
+}
+
+/** Groups the steps that wait for capacity by node and reason. Only the leader knows them, so they are not in the graph's own report. */
+export function stepWaitsOf(
+  pending: readonly Pick<PendingOperation, "key" | "waitingFor">[],
+): GraphWait[] {
+  const waits = new Map<string, GraphWait>();
+  for (const { key, waitingFor = "" } of pending) {
+    const waitsFor = ["worker", "label"].includes(waitingFor) ? "queue" : waitingFor;
+    if (waitsFor !== "queue" && waitsFor !== "stateCopies") continue;
+    const { name, scopes } = operationName(key);
+    const nodeName = scopes[0]?.name ?? name;
+    const count = (waits.get(`${waitsFor} ${nodeName}`)?.count ?? 0) + 1;
+    waits.set(`${waitsFor} ${nodeName}`, { nodeName, waitsFor, names: [], count, until: null });
+  }
+  return [...waits.values()];
 }
 
 /** Queries the first `count` executions page by page. Later ones are not part of the status that was read. */

@@ -6,12 +6,10 @@
  * Invariants: the state is never changed in place. The operations created depend only on the consumed events, the graph and the input:
  * recorded histories must replay on later versions.
  */
-import { createHash } from "node:crypto";
 import type { StepContext, StepOptions, WorkflowContext } from "../api/context.ts";
 import type { GraphNodeEvent } from "../api/events.ts";
 import type { GraphExecution } from "../api/graph.ts";
 import { CancelledError, GraphLimitError } from "../errors/index.ts";
-import { nameProblem } from "../model/base/names.ts";
 import { UNDOES_EARLIER } from "../model/commands/call-facts.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
 import { caught, type Logger } from "../util/logger.ts";
@@ -31,6 +29,7 @@ import {
 import { copyForListener, copyValue, GraphState, isPlain } from "./graph-state.ts";
 import { findMissing, missingNode } from "./missing-nodes.ts";
 import { callsOf, type GraphRunContext, withCalls } from "./node-context.ts";
+import { type NodeLimits, stepOptionsOf } from "./node-options.ts";
 import {
   type Before,
   type NextItem,
@@ -73,7 +72,10 @@ export class Interpreter {
   readonly #plan: GraphPlan;
   readonly #start: GraphRunStart;
   readonly #state: GraphState;
-  readonly #copies = new StateCopies();
+  readonly #copies: StateCopies;
+  readonly #limits: NodeLimits;
+  /** The dead letters that were retried, and the items that error edges have added. */
+  readonly #afterFailure = new WeakSet<Item>();
   readonly #joins: Joins;
   readonly #ready: ReadyItems;
   /** All items that have not ended, by id. */
@@ -120,6 +122,13 @@ export class Interpreter {
       rules: this.#support.rules,
       conflicts: renewal?.conflicts,
     });
+    this.#copies = new StateCopies(this.#state, this.#support);
+    this.#limits = {
+      workflowName: ctx.workflowName,
+      graphConcurrency: plan.concurrency,
+      nodeConcurrency: this.#support.nodeConcurrency,
+      copiesQueue: (name) => this.#copies.queueFor(this.#joins.openCount(name), ctx.workflowId),
+    };
     this.#size = new SizeWatch(this.#support.payloadBytesMax);
     this.#rewritten = new RewrittenKeys(plan.reducers, this.#support.historyBytesMax);
     this.#joins = new Joins(plan.joins, renewal?.joined);
@@ -331,7 +340,7 @@ export class Interpreter {
   }
 
   /** Adds a node to run. */
-  #add(next: NextItem, previous: string | null): void {
+  #add(next: NextItem, previous: string | null, followsFailure = false): void {
     const { nodeName, idempotencyKey, delayMs = 0 } = next;
     if (idempotencyKey !== undefined) {
       if (this.#keys.has(idempotencyKey)) return;
@@ -353,6 +362,7 @@ export class Interpreter {
       error: null,
     };
     this.#items.set(item.id, item);
+    if (followsFailure) this.#afterFailure.add(item);
     this.#joins.opened(nodeName);
     if (until === null) this.#ready.add(item);
     else void this.#delay(item, until);
@@ -535,6 +545,7 @@ export class Interpreter {
     this.#state.apply(nodeName, outcome);
     this.#changes.add({ id, index: this.#support.eventIndex, before, after: this.#state.value });
     if (this.#state.version !== version) {
+      this.#copies.updateLimit();
       this.#support.checkDeferred();
       const err = this.#size.check(this.#state.value, outcome);
       if (err !== null) this.#ctx.logger.warn({ id, err }, TOO_LARGE);
@@ -548,8 +559,8 @@ export class Interpreter {
         : { id, nodeName, previousNodeName, startedAt, endedAt, data },
     );
     if (this.#support.countEvent("graphNodeCompleted")) {
-      const result = { durationMs: endedAt - item.since, data: copyForListener(data) };
-      this.#support.emit("graphNodeCompleted", { ...this.#eventOf(item), ...result });
+      const event = { ...this.#eventOf(item), durationMs: endedAt - item.since };
+      this.#support.emit("graphNodeCompleted", () => ({ ...event, data: copyForListener(data) }));
     }
     this.#remove(item);
     if (this.#failure === null) {
@@ -584,15 +595,16 @@ export class Interpreter {
     const known = this.#plan.registered === null ? node : this.#plan.registered.get(nodeName);
     const outcome = this.#support.step<Outcome>(
       nodeName,
-      (step) => this.#attempt(step, item.next, calls),
-      known && this.#stepOptionsOf(item.next, known),
+      (step) => this.#attempt(step, item, key, calls),
+      known && stepOptionsOf(item.next, known, this.#limits),
       node.compensate !== undefined,
     );
-    if (node.compensate !== undefined) this.#stepKeys.set(item, this.#support.lastKey);
+    const key = this.#support.lastKey;
+    if (node.compensate !== undefined) this.#stepKeys.set(item, key);
     if (known === undefined) {
       this.#support.defer(() => {
         const late = this.#registered(nodeName);
-        return late === undefined ? null : this.#stepOptionsOf(item.next, late);
+        return late === undefined ? null : stepOptionsOf(item.next, late, this.#limits);
       });
     }
     return outcome;
@@ -601,9 +613,11 @@ export class Interpreter {
   /** The function of a node's step. It uses the latest state known here, because the step may have waited a long time. */
   async #attempt(
     step: StepContext,
-    { nodeName, config }: NextItem,
+    item: Item,
+    stepKey: string,
     calls: Record<string, unknown>,
   ): Promise<Outcome> {
+    const { nodeName, config } = item.next;
     const node = this.#plan.registered?.get(nodeName) ?? this.#plan.nodeOf(nodeName);
     const before = this.#before(nodeName);
     // An earlier attempt may have had an effect, so a later one must keep its idempotency key.
@@ -621,7 +635,8 @@ export class Interpreter {
       return this.#support.nodeCall(nodeName, node?.execute ?? (() => {}), args)(step);
     };
     const count = this.#counts.get(nodeName) ?? 0;
-    const outcome = await this.#copies.use(before.state, count, step, call);
+    const followsFailure = this.#afterFailure.has(item) || this.#support.hasFailed(stepKey);
+    const outcome = await this.#copies.use({ nodeName, count, followsFailure }, call);
     if (outcome instanceof Error) {
       const warning = "the node counts as successful; throw the error to fail it";
       step.logger.warn({ graphNode: nodeName, warning }, "a graph node returned an error");
@@ -633,25 +648,6 @@ export class Interpreter {
     if (node?.compensate === undefined || !this.#support.rules.undoesRefusedResults)
       return parseOutcome(outcome, before);
     return undoableOutcome(outcome, before, step, this.#support.payloadBytesMax);
-  }
-
-  /**
-   * Adds the priority of the next node, and the runtime's default limit as a step queue. Only the leader reads a step's queue, and the
-   * history does not record it, so the limit may differ between cluster nodes and restarts.
-   */
-  #stepOptionsOf(
-    { nodeName, priority }: NextItem,
-    { stepOptions: own }: AnyGraphNode,
-  ): StepOptions {
-    const stepOptions =
-      priority === undefined ? own : { ...own, priority: priority + (own.priority ?? 0) };
-    const concurrency = this.#support.nodeConcurrency;
-    if (concurrency === undefined || stepOptions.queue !== undefined) return stepOptions;
-    const full = `raftwork:node${JSON.stringify([this.#ctx.workflowName, nodeName])}`;
-    // A name that is too long would fail the node only where the limit is set.
-    const name =
-      nameProblem(full) === null ? full : createHash("sha256").update(full).digest("hex");
-    return Object.assign({}, stepOptions, { queue: { name, concurrency } });
   }
 
   /** Logs a warning once per run and graph node. */
@@ -669,7 +665,7 @@ export class Interpreter {
   #recordStart(item: Item): void {
     this.#started.push(item.next);
     if (this.#support.countEvent("graphNodeStarted")) {
-      this.#support.emit("graphNodeStarted", this.#eventOf(item));
+      this.#support.emit("graphNodeStarted", () => this.#eventOf(item));
     }
   }
 
@@ -705,11 +701,11 @@ export class Interpreter {
     const isMissing = node === undefined && !this.#start.keepsDeadLetters;
     if (!isCancelled && this.#support.countEvent("graphNodeFailed") && !isMissing) {
       // Listeners get a copy, so that they cannot change what the graph sees.
-      const result = {
-        durationMs: this.#ctx.now() - item.since,
+      const event = { ...this.#eventOf(item), durationMs: this.#ctx.now() - item.since };
+      this.#support.emit("graphNodeFailed", () => ({
+        ...event,
         error: errorOf(failureOf(reason)),
-      };
-      this.#support.emit("graphNodeFailed", { ...this.#eventOf(item), ...result });
+      }));
     }
     item.state = isCancelled ? "cancelled" : "failed";
     item.error = isCancelled ? null : reason.message;
@@ -725,7 +721,7 @@ export class Interpreter {
         const items = nextItems(nexts, this.#rulesFor(nodeName));
         this.#remove(item);
         this.#dropped.push([nodeName, "handled"]);
-        for (const next of items) this.#add(next, nodeName);
+        for (const next of items) this.#add(next, nodeName, true);
       } catch (thrown) {
         this.#failure = { error: thrown };
       }
@@ -756,6 +752,7 @@ export class Interpreter {
     const item = this.#items.get(id);
     const isWaiting = item?.state === "dead" || item?.state === "delayed";
     if (isWaiting && (!isAnswer || needsChoice(item))) {
+      if (item.state === "dead") this.#afterFailure.add(item);
       item.error = null;
       if (children !== item.children) item.children = children;
       this.#noteDeadLetters();

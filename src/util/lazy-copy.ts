@@ -2,7 +2,8 @@
  * A lazy copy of a large array or object is a proxy that copies each part when it is first read. It behaves like a copy made at once,
  * provided that the source does not change, except by growing at its end.
  *
- * V8's serializer refuses every proxy. So the first lazy copy in a process wraps the functions that use it; see `wrapClones`.
+ * It is the last resort, for code that would otherwise copy a large value again and again, because V8's serializer and most native addons
+ * refuse every proxy. The first lazy copy in a process wraps the functions that use the serializer; see `wrapClones`.
  */
 import { inspect, types } from "node:util";
 import v8 from "node:v8";
@@ -11,10 +12,31 @@ import { MessagePort } from "node:worker_threads";
 /** An array or a plain object. */
 export type Container = Record<string | symbol, unknown>;
 
-/** Number of ordinary copies that a caller makes before lazy ones. So code that reads a value only a few times never gets a proxy. */
-export const EAGER_COPIES = 8;
-/** Number of fields and items above which a copy may be lazy. */
-export const EAGER_SIZE_MAX = 500;
+/** Number of fields and items above which a value is large. A copy of any other value is never lazy. */
+export const SMALL_PARTS_MAX = 500;
+/** A large value gets at least this many ordinary copies, and as many as it takes to reach this many fields and items: about 20 ms of work. */
+export const ORDINARY = { copies: 8, parts: 200_000 };
+
+/** Counts the ordinary copies of one large value. */
+export class CopyBudget {
+  #copies = 0;
+  #parts = 0;
+
+  /** True if further copies may be lazy. */
+  get isSpent(): boolean {
+    return this.#copies >= ORDINARY.copies && this.#parts >= ORDINARY.parts;
+  }
+
+  /** Counts a copy with this many fields and items. */
+  spend(parts: number): void {
+    this.#copies += 1;
+    this.#parts += parts;
+  }
+
+  reset(): void {
+    this.#copies = this.#parts = 0;
+  }
+}
 
 const HANDLER = Symbol("lazy copy");
 const NO_TRAPS = {};
@@ -22,12 +44,14 @@ let areClonesWrapped = false;
 
 /** Versions of the array methods that visit many items. They bypass the proxy once it is filled, which is ten times as fast. */
 const SCANS = new Map<unknown, unknown>();
-const SCAN_NAMES =
-  "every filter find findIndex findLast flatMap forEach includes indexOf map reduce some values";
-for (const name of SCAN_NAMES.split(" ")) {
+const WHOLE_SCANS = "filter flatMap forEach map reduce".split(" ");
+const SEARCHES = "every find findIndex findLast includes indexOf some values".split(" ");
+for (const name of [...WHOLE_SCANS, ...SEARCHES]) {
   const method = Reflect.get(Array.prototype, name) as () => unknown;
+  const isWhole = WHOLE_SCANS.includes(name);
   SCANS.set(method, function (this: unknown, ...args: unknown[]): unknown {
-    return Reflect.apply(method, handlerOf(this)?.scanned() ?? this, args);
+    const handler = handlerOf(this);
+    return Reflect.apply(method, (isWhole ? handler?.filled() : handler?.scanned()) ?? this, args);
   });
 }
 
@@ -43,11 +67,6 @@ export function lazyCopy(
   // `console.log` bypasses the traps of all proxies in Node 26, and of the outermost one up to Node 24. `console.dir` ignores the hook.
   target[inspect.custom] = () => handler.filled();
   return (handler.proxy = new Proxy(new Proxy(target, handler), NO_TRAPS));
-}
-
-/** True for the error that a lazy copy causes in a function that `wrapClones` does not reach. */
-export function isCloneFailure({ message }: { readonly message: string }): boolean {
-  return message.includes("could not be cloned");
 }
 
 /** Copies one level. */
@@ -156,8 +175,9 @@ class Handler implements ProxyHandler<Container> {
     return Object.hasOwn(this.source, key) && (this.#length === null || +key < this.#length);
   }
 
-  #part(key: string): unknown {
-    return this.parts?.has(key) ? this.parts.get(key) : this.#copy(this.source[key]);
+  #part(key: string | number): unknown {
+    const isUsed = this.parts?.size && this.parts.has(`${key}`);
+    return isUsed ? this.parts?.get(`${key}`) : this.#copy(this.source[key]);
   }
 
   /** Returns the target, with copies of all parts. */
@@ -167,7 +187,7 @@ class Handler implements ProxyHandler<Container> {
     delete target[inspect.custom];
     if (this.#length === null)
       for (const key of Object.keys(this.source)) define(target, key, this.#part(key));
-    else for (let at = 0; at < this.#length; at += 1) target[at] = this.#part(`${at}`);
+    else for (let at = 0; at < this.#length; at += 1) target[at] = this.#part(at);
     this.parts = null;
     return this.#isFrozen ? Object.freeze(target) : target;
   }
@@ -195,31 +215,43 @@ function wrapClones(): void {
     try {
       return Reflect.apply(clone, self, args);
     } catch (error) {
-      const ordinary = withoutProxies(args[0], new Map());
-      if (ordinary === args[0]) throw error;
-      return Reflect.apply(clone, self, args.with(0, ordinary));
+      if (!hasLazyCopy(args[0])) throw error;
+      return Reflect.apply(clone, self, args.with(0, withoutProxies(args[0])));
     }
   };
   wrap(globalThis, "structuredClone", retry);
   wrap(MessagePort.prototype, "postMessage", retry);
   // Also serves `v8.serialize` and messages to child processes. It cannot be retried, because a failed call has written some bytes.
   wrap(v8.Serializer.prototype, "writeValue", (write, self, [value]) =>
-    Reflect.apply(write, self, [withoutProxies(value, new Map())]),
+    Reflect.apply(write, self, [withoutProxies(value)]),
   );
 }
 
-/** Replaces the lazy copies in a value with ordinary objects, and copies the objects on the way to them. */
-function withoutProxies(value: unknown, seen: Map<object, object>): unknown {
-  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return value;
-  if (value instanceof Date || value instanceof Error) return value;
-  if (seen.has(value)) return seen.get(value);
-  let isChanged = handlerOf(value) !== undefined;
-  const ordinary = (part: unknown): unknown => {
-    const result = withoutProxies(part, seen);
-    isChanged ||= !Object.is(result, part);
-    return result;
+/** Searches a value without calling its getters. */
+function hasLazyCopy(root: unknown): boolean {
+  const objects = new Set<object>();
+  const add = (value: unknown): void => {
+    if (typeof value !== "object" || value === null) return;
+    if (!ArrayBuffer.isView(value) && !(value instanceof Error)) objects.add(value);
   };
-  const begun = <T extends object>(copy: T): T => seen.set(value, copy).get(value) as T;
+  add(root);
+  // The loop also visits what it adds.
+  for (const object of objects) {
+    if (handlerOf(object) !== undefined) return true;
+    if (types.isMap(object) || types.isSet(object))
+      for (const entry of object.entries()) entry.forEach(add);
+    else
+      for (const key of Object.keys(object))
+        add(Object.getOwnPropertyDescriptor(object, key)?.value);
+  }
+  return false;
+}
+
+/** Replaces the lazy copies in a value with ordinary objects, and copies the objects on the way to them. */
+function withoutProxies(value: unknown, copies = new Map<unknown, object>()): unknown {
+  if (copies.has(value) || !hasLazyCopy(value)) return copies.get(value) ?? value;
+  const ordinary = (part: unknown): unknown => withoutProxies(part, copies);
+  const begun = <T extends object>(copy: T): T => copies.set(value, copy).get(value) as T;
   if (types.isMap(value)) {
     const copy = begun(new Map());
     for (const [key, part] of value) copy.set(ordinary(key), ordinary(part));
@@ -227,10 +259,9 @@ function withoutProxies(value: unknown, seen: Map<object, object>): unknown {
     const copy = begun(new Set());
     for (const part of value) copy.add(ordinary(part));
   } else {
-    const copy = begun(
-      Array.isArray(value) ? Array<unknown>(value.length) : { ...value },
-    ) as Container;
-    for (const key of Object.keys(value)) copy[key] = ordinary((value as Container)[key]);
+    const source = value as Container;
+    const copy = begun(Array.isArray(source) ? Array<unknown>(source.length) : {});
+    for (const key of Object.keys(source)) define(copy, key, ordinary(source[key]));
   }
-  return isChanged ? seen.get(value) : begun(value);
+  return copies.get(value);
 }

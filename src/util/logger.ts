@@ -28,22 +28,22 @@ export const silentLogger: Logger = {
 export type LineLevel = Exclude<keyof Logger, "child">;
 
 type WriteLine = (logger: Logger, level: LineLevel, fields: object, message: string) => void;
-type BindFields = (fields: object) => object;
+type MakeChild = (logger: Logger, fields: object) => Logger;
 
-/** Returns a logger whose lines, and those of its children, go through `write`. The fields of a child go through `bind`. */
-export function wrapLogger(logger: Logger, write: WriteLine, bind?: BindFields): Logger {
-  return new WrappedLogger(logger, write, bind);
+/** Returns a logger whose lines, and those of its children, go through `write`. Its children are made by `makeChild`. */
+export function wrapLogger(logger: Logger, write: WriteLine, makeChild?: MakeChild): Logger {
+  return new WrappedLogger(logger, write, makeChild);
 }
 
 class WrappedLogger implements Logger {
   readonly #logger: Logger;
   readonly #write: WriteLine;
-  readonly #bind: BindFields | undefined;
+  readonly #makeChild: MakeChild | undefined;
 
-  constructor(logger: Logger, write: WriteLine, bind: BindFields | undefined) {
+  constructor(logger: Logger, write: WriteLine, makeChild: MakeChild | undefined) {
     this.#logger = logger;
     this.#write = write;
-    this.#bind = bind;
+    this.#makeChild = makeChild;
   }
 
   debug(fields: object, message: string): void {
@@ -63,8 +63,8 @@ class WrappedLogger implements Logger {
   }
 
   child(fields: object): Logger {
-    const child = this.#logger.child(this.#bind?.(fields) ?? fields);
-    return new WrappedLogger(child, this.#write, this.#bind);
+    const child = this.#makeChild?.(this.#logger, fields) ?? this.#logger.child(fields);
+    return new WrappedLogger(child, this.#write, this.#makeChild);
   }
 }
 

@@ -91,6 +91,7 @@ const STEP_WAITS: Readonly<Record<StepWait, string>> = {
   worker: "no node has capacity",
   label: "no node with its label can run it",
   graph: "its graph does not let it start",
+  stateCopies: "other nodes hold copies of a large state; a concurrency replaces this limit",
   clusterHeld: "the cluster is held",
   isolation: "steps that ran during several crashes start one at a time",
   draining: "the leader is about to stop or to transfer leadership",
@@ -427,6 +428,7 @@ export function graphWaitText({ waitsFor, names, until }: GraphWait, now: number
     canStart: "waits for canStart",
     concurrency: "waits for its concurrency limit",
     queue: "waits for its queue or a worker",
+    stateCopies: `waits because ${STEP_WAITS.stateCopies}`,
     join: `is a join, and waits for ${list}`,
     sleep: "sleeps",
   };

@@ -345,8 +345,10 @@ test("a payment whose run is cancelled is booked once by the next run", async ()
   );
 });
 
-test("45-many-rows sends each invoice", async () => {
-  expect(await example("45-many-rows.ts")).toContain("Sent 4000 invoices.");
+test("45-many-rows says why its nodes wait, and sends each invoice", async () => {
+  expect(await example("45-many-rows.ts")).toMatch(
+    /of send wait for stateCopies.\nSent 4000 invoices/,
+  );
 });
 
 test("47: each mistake gets its warning, and the corrected version none", async () => {

@@ -1,17 +1,10 @@
-// Goal: a fan-out over a large state costs what its nodes read, and each still has its own copy. Method: a registered type in each row
-// counts the copies. The heap's limit is reported as 2 MB, which some dozens of whole copies fill.
+// Goal: a fan-out over a large state costs what its nodes read, each still has its own copy, and an ordinary graph meets no proxy. Method: a
+// registered type in each row counts the copies. copy-limit.test.ts has the limit of a run.
 import { inspect, types } from "node:util";
-import v8 from "node:v8";
 import { defineGraph, registerType } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
-import { beforeEach, expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
-
-beforeEach(() => {
-  const small = { ...v8.getHeapStatistics(), heap_size_limit: 2_000_000 };
-  const spy = vi.spyOn(v8, "getHeapStatistics").mockReturnValue(small);
-  return () => spy.mockRestore();
-});
 
 let decodings = 0;
 class Price {
@@ -29,18 +22,25 @@ registerType({
   },
 });
 
-/** Clones like a kept reference to `structuredClone`, which an earlier test may have wrapped. */
-const keptClone = (detail) => performance.mark("copy", { detail }).detail;
+/** Refuses a proxy in words of its own, as a native addon does. */
+function native<T>(value: T): T {
+  if (types.isProxy(value)) throw new TypeError("Expected an array");
+  return value;
+}
+
 const ROWS = 200;
 const rowsWith = (more = {}) =>
   Array.from({ length: ROWS }, (_, id) => ({ id, at: new Date(id), ...more }));
+/** Makes a state so large that all copies after the eighth are lazy. */
+const BALLAST = { ballast: Array.from({ length: 25_000 }, () => 0) };
 
-function fanOut(node, count = ROWS) {
+function fanOut(node, count = ROWS, options = {}) {
   return defineGraph({
     name: "rows",
     version: 1,
     start: "split",
     reducers: { sum: (all, more) => all + more },
+    ...options,
     nodes: {
       split: (ctx) => ({
         nextNodes: Array.from({ length: count }, (_, id) => ctx.next("row", id)),
@@ -50,10 +50,29 @@ function fanOut(node, count = ROWS) {
   });
 }
 
-async function run(graph, state = {}) {
-  await using runtime = await TestRuntime.open({ workflows: [graph] });
+async function run(graph, state = {}, lines: LogLine[] = []) {
+  const logger = recordingLogger(lines);
+  await using runtime = await TestRuntime.open({ workflows: [graph], logger });
   return await runtime.runWorkflow(graph, { initialState: { rows: rowsWith(), sum: 0, ...state } });
 }
+
+const warningsIn = (lines: LogLine[]) => lines.filter(({ level }) => level === "warn");
+
+test("a hundred nodes over two hundred rows meet no proxy and no warning", async () => {
+  const lines: LogLine[] = [];
+  const execute = (_ctx, state) => ({ update: { sum: native(native(state).rows).length } });
+  expect((await run(fanOut({ execute }, 100), {}, lines)).sum).toBe(100 * ROWS);
+  expect(warningsIn(lines)).toEqual([]);
+});
+
+test("one warning names the node that first gets a lazy copy, and the cheaper way", async () => {
+  const lines: LogLine[] = [];
+  const execute = (_ctx, state) => ({ update: { sum: Number(types.isProxy(state)) } });
+  expect((await run(fanOut({ execute }, 20), BALLAST, lines)).sum).toBe(12);
+  expect(warningsIn(lines)).toMatchObject([
+    { message: expect.stringContaining("its row as config"), fields: { graphNode: "row" } },
+  ]);
+});
 
 test("nodes that read one row each run all at once, and copy no other rows", async () => {
   const waiting: (() => void)[] = [];
@@ -65,14 +84,17 @@ test("nodes that read one row each run all at once, and copy no other rows", asy
     return { globalState: { ...state, last: id }, update: { sum } };
   };
   decodings = 0;
-  const { sum } = await run(fanOut({ execute }), { rows: rowsWith({ price: new Price() }) });
+  const { sum } = await run(fanOut({ execute }), {
+    ...BALLAST,
+    rows: rowsWith({ price: new Price() }),
+  });
   expect(sum).toBe(2 * ROWS);
   expect(decodings).toBeLessThan(20 * ROWS);
 });
 
 test("a node may change, log and clone its copy, which no other node or attempt sees", async () => {
   const execute = (ctx, state, id) => {
-    const model = { rows: rowsWith(), sum: 0 };
+    const model = { rows: rowsWith(), sum: 0, ...BALLAST };
     for (const { rows } of [model, state]) {
       rows[id].at.setTime(-1);
       rows[id + 1] = { id: -1 };
@@ -82,7 +104,7 @@ test("a node may change, log and clone its copy, which no other node or attempt 
     expect(structuredClone(state)).toEqual(model);
     if (ctx.attempt === 1) throw new Error("busy");
   };
-  const { rows } = await run(fanOut({ execute, retry: { maximumAttempts: 2 } }, 10));
+  const { rows } = await run(fanOut({ execute, retry: { maximumAttempts: 2 } }, 12), BALLAST);
   expect(rows).toEqual(rowsWith());
 });
 
@@ -98,6 +120,7 @@ test.each([
   const make = () => ({
     rows: rowsWith(),
     sum: 0,
+    ...BALLAST,
     byId: Object.fromEntries(rowsWith().entries()),
     map: new Map(rowsWith().entries()),
   });
@@ -107,60 +130,63 @@ test.each([
     change(state, id);
     return { globalState: state };
   };
-  expect(await run(fanOut({ execute, concurrency: 1 }, 10), make())).toEqual(model);
+  expect(await run(fanOut({ execute, concurrency: 1 }, 12), make())).toEqual(model);
 });
 
-test("a node that clones with a function that refuses a lazy copy succeeds at its retry", async () => {
-  const execute = (_ctx, state) => ({
-    update: { sum: keptClone(state).rows.length / ROWS },
-  });
-  expect((await run(fanOut({ execute, retry: { maximumAttempts: 2 } }, 20))).sum).toBe(20);
-});
-
-test("a node that reads all rows mostly gets ordinary copies", async () => {
-  const execute = (_ctx, { rows }) => ({
-    update: { sum: Number(rows.every(Boolean) && types.isProxy(rows)) },
-  });
-  expect((await run(fanOut({ execute }))).sum).toBeLessThan(ROWS / 20);
-});
-
-test("nodes that read all rows take turns when their copies would fill the heap", async () => {
-  let [running, runningMax] = [0, 0];
-  const execute = async (_ctx, { rows }, id) => {
-    const sum = rows.filter((row) => row.id === id).length;
-    runningMax = Math.max(runningMax, (running += 1));
-    for (let pass = 0; pass < 50; pass += 1) await new Promise(setImmediate);
-    running -= 1;
+test("a list or object without nested objects is never lazy, and is still a copy", async () => {
+  const ids = Array.from({ length: 2000 }, (_, id) => id);
+  const execute = (_ctx, state) => {
+    const sum = native(state.ids).pop() + native(state.names)[7];
+    state.names[7] = 0;
     return { update: { sum } };
   };
-  expect((await run(fanOut({ execute }))).sum).toBe(ROWS);
-  expect(runningMax).toBeGreaterThan(20);
-  expect(runningMax).toBeLessThan(40);
+  const state = { ...BALLAST, ids, names: Object.fromEntries(ids.entries()) };
+  expect((await run(fanOut({ execute }, 20), state)).sum).toBe(20 * 2006);
 });
 
-test("nodes that hang hold up no other run, and those behind them do not start after a termination", async () => {
-  const started = { hangs: 0, ends: 0 };
-  const graph = fanOut({
-    execute: (_ctx, { rows, kind }) => {
-      started[kind] += 1;
-      const update = { sum: [...rows].length / ROWS };
-      return kind === "hangs" ? new Promise(() => {}) : { update };
-    },
-  });
-  const lines: LogLine[] = [];
-  await using runtime = await TestRuntime.open({
-    workflows: [graph],
-    logger: recordingLogger(lines),
-  });
-  const input = (kind) => ({ initialState: { rows: rowsWith(), sum: 0, kind } });
-  const hanging = await runtime.startWorkflow(graph, input("hangs"));
-  await runtime.runWorkflow(graph, input("ends"));
-  const { hangs } = started;
-  await hanging.terminate();
-  await runtime.runWorkflow(graph, input("ends"));
-  expect(JSON.stringify(lines)).toContain("give the node a concurrency");
-  expect(hangs).toBeLessThan(40);
-  expect(started).toEqual({ hangs, ends: 2 * ROWS });
+/** Only the last execution passes its rows to a native addon. */
+const refusesLast = (_ctx, { rows }, id) => ({
+  update: { sum: (id === 19 ? native(rows) : rows).length / ROWS },
+});
+
+test("after any failure, the next attempt gets an ordinary copy", async () => {
+  const node = { execute: refusesLast, retry: { maximumAttempts: 2 } };
+  expect((await run(fanOut(node, 20), BALLAST)).sum).toBe(20);
+});
+
+test("so does the node that an error edge names", async () => {
+  const onFailure = (_error, _state, config) => [{ nodeName: "row", config }];
+  const graph = fanOut({ execute: refusesLast, onFailure }, 20, { executionsMax: 22 });
+  expect((await run(graph, BALLAST)).sum).toBe(20);
+});
+
+test("so does a dead letter that is retried", async () => {
+  const graph = fanOut({ execute: refusesLast }, 20, { onNodeFailure: "deadLetter" });
+  await using runtime = await TestRuntime.open({ workflows: [graph], logger: recordingLogger([]) });
+  const initialState = { rows: rowsWith(), sum: 0, ...BALLAST };
+  const started = await runtime.startWorkflow(graph, { initialState });
+  await runtime.sleep("1m");
+  await runtime.graph.getRun(started.workflowId).retryNode("row#19");
+  expect((await started.waitForCompletion({ timeout: "1m" })).sum).toBe(20);
+});
+
+test("a node that refuses every lazy copy fails once, not in each execution", async () => {
+  let failures = 0;
+  const execute = ({ attempt }, { rows }) => {
+    failures += attempt - 1;
+    return { update: { sum: native(rows).length / ROWS } };
+  };
+  const node = { execute, concurrency: 1, retry: { maximumAttempts: 2 } };
+  expect([(await run(fanOut(node, 30), BALLAST)).sum, failures]).toEqual([30, 1]);
+});
+
+test("the failure of one execution does not make the others copy everything", async () => {
+  const execute = ({ attempt }, state, id) => {
+    if (id === 10 && attempt === 1) throw new Error("busy");
+    return { update: { sum: Number(types.isProxy(state)) } };
+  };
+  const node = { execute, concurrency: 1, retry: { maximumAttempts: 2 } };
+  expect((await run(fanOut(node, 30), BALLAST)).sum).toBe(21);
 });
 
 test.each(["constructor", "prototype", "__proto__"])(

@@ -23,9 +23,6 @@ function chat(call: "append" | "update") {
   });
 }
 
-/** Clones like a kept reference to `structuredClone`, which an earlier test may have wrapped. */
-const keptClone = (detail) => performance.mark("copy", { detail }).detail;
-
 describeModes(CALL_MODES, (mode, test) => {
   test("append: the history has the items, and describe the list, which may exceed the limit of a value", async () => {
     await using runtime = await openIn(mode, [chat("append")], { payloadBytesMax: 5000 });
@@ -169,34 +166,6 @@ describeModes(CALL_MODES, (mode, test) => {
       expect(await runtime.runWorkflow(workflow)).toEqual([[round, round], new Date(2)]);
     });
   }
-
-  for (const call of ["query", "update"] as const) {
-    test(`every ${call} can clone a variable with a function that refuses a lazy copy`, async () => {
-      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-        const dates = Array.from({ length: 200 }, (_, time) => new Date(time));
-        const list = await ctx.replicatedVar("list", dates);
-        const count = () => Array.from({ length: 12 }, () => keptClone(list.value)).length;
-        ctx.onQuery("count", count);
-        ctx.onUpdate("count", { validate: () => void count(), handle: () => 12 });
-        await ctx.waitForSignal("end");
-      });
-      await using runtime = await openIn(mode, [workflow]);
-      const run = await runtime.startWorkflow(workflow);
-      expect([await run[call]("count"), await run[call]("count")]).toEqual([12, 12]);
-    });
-  }
-
-  test("a step that clones a variable with a function that refuses a lazy copy succeeds at its retry", async () => {
-    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-      const dates = Array.from({ length: 200 }, (_, time) => new Date(time));
-      const list = await ctx.replicatedVar("list", dates);
-      const clone = () => Array.from({ length: 12 }, () => keptClone(list.value)).length;
-      // A killed leader takes an attempt with it.
-      return ctx.step("clone", clone, { retry: { maximumAttempts: mode.cluster?.kills ? 4 : 2 } });
-    });
-    await using runtime = await openIn(mode, [workflow]);
-    expect(await runtime.runWorkflow(workflow)).toBe(12);
-  });
 
   test("append: changing an item afterwards changes neither the list nor the history", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {

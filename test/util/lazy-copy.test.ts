@@ -72,19 +72,37 @@ function posted(value, transfer = []) {
   }
 }
 
-test.each([
+const CLONES: [string, (value: unknown) => unknown][] = [
   ["structuredClone", (value) => structuredClone(value)],
   ["postMessage", posted],
   ["v8.serialize", (value) => v8.deserialize(v8.serialize(value))],
-])("%s takes a lazy copy anywhere in a value, and refuses what it cannot clone", (_name, clone) => {
-  const around = (rows) => {
-    const value = { map: new Map([[1, new Set([rows])]]), at: new Date(1), inner: {} };
-    return Object.assign(value.inner, { value });
+];
+
+test.each(CLONES)("%s calls each getter of a value without a lazy copy once", (_name, clone) => {
+  lazy([]);
+  let calls = 0;
+  const value = {
+    get count() {
+      return (calls += 1);
+    },
   };
-  expect(clone(around(lazy([{ a: 1 }])))).toEqual(around([{ a: 1 }]));
-  expect(() => clone([lazy([]), () => {}])).toThrow("could not be cloned");
-  expect(() => clone(new Proxy({}, {}))).toThrow("could not be cloned");
+  expect(clone([value])).toEqual([{ count: 1 }]);
+  expect(() => clone([value, () => {}])).toThrow("could not be cloned");
+  expect(calls).toBe(2);
 });
+
+test.each(CLONES)(
+  "%s takes a lazy copy anywhere in a value, and refuses what it cannot clone",
+  (_name, clone) => {
+    const around = (rows) => {
+      const value = { map: new Map([[1, new Set([rows])]]), at: new Date(1), inner: {} };
+      return Object.assign(value.inner, { value });
+    };
+    expect(clone(around(lazy([{ a: 1 }])))).toEqual(around([{ a: 1 }]));
+    expect(() => clone([lazy([]), () => {}])).toThrow("could not be cloned");
+    expect(() => clone(new Proxy({}, {}))).toThrow("could not be cloned");
+  },
+);
 
 test("a plain v8.Serializer takes a lazy copy", () => {
   const rows = lazy([{ a: 1 }]);

@@ -5,13 +5,13 @@
 import { inspect, types } from "node:util";
 import * as fc from "fast-check";
 import { registerType } from "raftwork";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { REPLAY_RULES, rulesOf } from "../../src/model/base/replay-rules.ts";
 import type { ValueOutcome } from "../../src/model/commands/command.ts";
 import { decodePayload, encodePayload } from "../../src/model/values/payload-codec.ts";
 import { JoinedList, type VariablePart } from "../../src/model/variable-value.ts";
 import { addAssignment } from "../../src/util/assignments.ts";
-import { EAGER_COPIES } from "../../src/util/lazy-copy.ts";
+import { CopyBudget } from "../../src/util/lazy-copy.ts";
 import type { ShownEvent } from "../../src/view/events.ts";
 import { variableRows } from "../../src/view/variables.ts";
 import { VariableCell } from "../../src/workflow/execution/context/replicated-var.ts";
@@ -44,7 +44,8 @@ function openCell(rules = REPLAY_RULES, isInTurn = () => false) {
     isInTurn,
     otherReader: () => step,
     appendedDates: () => {},
-    hasFailedClone: () => false,
+    isRetrying: () => false,
+    readLazily: () => {},
     assign: (work, hooks) => Promise.resolve(made.push({ work, hooks })),
   });
   const payload = encodePayload([], { field: "list", limitBytes: 10 });
@@ -103,6 +104,12 @@ function spoil(value: unknown): void {
 
 const datedRows = (length: number) => Array.from({ length }, (_, id) => ({ id, at: new Date(id) }));
 
+/** Reads a variable until it gives a lazy copy, and returns the number of ordinary ones; Infinity if a thousand reads give none. */
+function readsUntilLazy(cell: { readonly value: unknown }): number {
+  for (let count = 0; count < 1000; count += 1) if (types.isProxy(cell.value)) return count;
+  return Infinity;
+}
+
 const item = fc.oneof(
   fc.constantFrom<unknown>(
     new Date(1),
@@ -136,6 +143,7 @@ const action = fc.oneof(
 test.each([0, REPLAY_RULES])(
   `every reader agrees with the model, whatever other readers change (rules %d, SEED=${SEED})`,
   (rules) => {
+    using isSpent = vi.spyOn(CopyBudget.prototype, "isSpent", "get");
     const property = fc.property(fc.array(action, { maxLength: 40, size: "max" }), (actions) => {
       const { cell, made, payload: first, nextStep } = openCell(rules);
       const calls: Call[] = [];
@@ -186,9 +194,7 @@ test.each([0, REPLAY_RULES])(
         // Each read is first looked at after the next assignment, and after other readers have changed theirs.
         const earlier = kept;
         const text = textOf(rulesOf(rules).readsOwnAssignments ? assigned() : committed());
-        // Only reads after the first few are lazy.
-        if (calls.length % 2 === 0)
-          for (let count = 0; count < EAGER_COPIES; count += 1) void cell.value;
+        isSpent.mockReturnValue(calls.length % 2 === 0);
         kept = { value: cell.value, text };
         spoil(cell.value);
         expect(textOf(cell.value)).toBe(text);
@@ -224,13 +230,13 @@ test.each(["set", "append"])(
   "after %s, a loop over the rows copies each only a few times",
   (call) => {
     const { cell } = openCell();
-    const rows = datedRows(500).map((row) => ({ ...row, price: new Cents(2) }));
+    const rows = datedRows(4000).map((row) => ({ ...row, price: new Cents(2) }));
     void (call === "set" ? cell.set(rows) : cell.append(...rows));
     Cents.decodings = 0;
     let sum = 0;
     for (let at = 0; at < cell.value.length; at += 1)
       sum += (cell.value as typeof rows)[at].price.add(0);
-    expect(sum).toBe(1000);
+    expect(sum).toBe(8000);
     expect(Cents.decodings).toBeLessThan(10 * rows.length);
   },
 );
@@ -240,7 +246,7 @@ test("a reader can change the dates of its copy, clone it and assign it", () => 
   const rows = datedRows(100);
   void cell.set(rows);
   for (let at = 0; at < 20; at += 1) {
-    for (let count = 0; count < at; count += 1) expect(cell.value).toHaveLength(100);
+    if (at % 5 === 0) expect(readsUntilLazy(cell)).toBeLessThan(Infinity);
     const copy = cell.value as typeof rows;
     for (const list of [rows, copy]) list[at].at.setTime(-1);
     expect(() => copy.push(rows[0])).toThrow(TypeError);
@@ -372,16 +378,43 @@ test("a run of 0.5.0 gets a whole new copy from each read of a value beyond JSON
 test.each([true, false])("a run of 0.5.0 gets no lazy copy (in a turn: %s)", (isInTurn) => {
   const { cell } = openCell(4, () => isInTurn);
   void cell.set(datedRows(300));
-  for (let count = 0; count <= EAGER_COPIES; count += 1)
-    expect(types.isProxy(cell.value)).toBe(false);
+  expect(readsUntilLazy(cell)).toBe(Infinity);
+});
+
+test("a run of 0.5.0 finds a date that is an item, and has a new list from each read", () => {
+  const { cell } = openCell(4, () => true);
+  void cell.append(new Date(1), new Date(2));
+  expect(cell.value.indexOf(cell.value[1])).toBe(1);
+  expect(cell.value).not.toBe(cell.value);
+});
+
+test("a run of 0.5.0 gets all items of an append anew once one is changed, or cannot be shared", () => {
+  const { cell } = openCell(4, () => true);
+  void cell.append(...datedRows(2));
+  void cell.append({ id: 2 });
+  void cell.append({ id: 3 }, new Set());
+  const held = cell.value;
+  spoil(held[0]);
+  expect(cell.value.map((row, at) => row === held[at])).toEqual([false, false, true, false, false]);
+});
+
+test.each([
+  { rows: 100, reads: 333 },
+  { rows: 4000, reads: 9 },
+  { rows: 15_000, reads: 8 },
+])("each value of $rows dated rows has $reads ordinary reads", ({ rows, reads }) => {
+  const { cell } = openCell();
+  for (let round = 0; round < 2; round += 1) {
+    void cell.set(datedRows(rows).map(({ at }, id) => ({ id: id % 9, at })));
+    expect(readsUntilLazy(cell)).toBe(reads);
+  }
 });
 
 test("the reads of queries and steps do not decide whether the function gets a lazy copy", () => {
   let isInTurn = false;
   const { cell } = openCell(REPLAY_RULES, () => isInTurn);
   void cell.set(datedRows(300));
-  for (let count = 0; count < EAGER_COPIES; count += 1) void cell.value;
-  expect(types.isProxy(cell.value)).toBe(true);
+  expect(readsUntilLazy(cell)).toBeLessThan(Infinity);
   isInTurn = true;
   expect(types.isProxy(cell.value)).toBe(false);
 });

@@ -94,7 +94,7 @@ export function redactingLoggers({ logger, userLogger }: Loggers, redactErrors: 
     logger: wrapLogger(logger, (inner, level, fields, message) => {
       inner[level](redacted(fields), message);
     }),
-    userLogger: wrapLogger(userLogger, writeUserLine, mask),
+    userLogger: wrapLogger(userLogger, writeUserLine, (inner, fields) => inner.child(mask(fields))),
   };
 }
 

@@ -3,6 +3,7 @@
 import type { DeadLetter, GraphWait, JsonObject } from "../../api/description.ts";
 import type { RunTarget } from "../../api/service.ts";
 import { RaftworkError, WorkflowNotFoundError } from "../../errors/index.ts";
+import { stepWaitsOf } from "../../graph/graph-run.ts";
 import type {
   ChildAnswer,
   PendingOperationAnswer,
@@ -23,7 +24,6 @@ import type { RunName } from "../../model/state/state-keys.ts";
 import { readValue } from "../../model/state/state-rows.ts";
 import { decodeWithoutTypes, isUndefinedPayload } from "../../model/values/payload-codec.ts";
 import { JoinedList, type StoredVariable, splitPayload } from "../../model/variable-value.ts";
-import { operationName } from "../../view/operation-name.ts";
 import { worstFirst } from "../../view/status.ts";
 import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
 import type { ServedNode } from "../base/served-node.ts";
@@ -147,13 +147,6 @@ async function graphOf(
   pending: readonly PendingOperationAnswer[],
 ): Promise<Pick<RunAnswer, "graph">> {
   if (status !== "running" || waitingFor === "queue") return {};
-  const queued = new Map<string, number>();
-  for (const { key, waitingFor: reason } of pending) {
-    if (reason !== "queue" && reason !== "worker" && reason !== "label") continue;
-    const { name, scopes } = operationName(key);
-    const nodeName = scopes[0]?.name ?? name;
-    queued.set(nodeName, (queued.get(nodeName) ?? 0) + 1);
-  }
   const run = node.runtime.runAt({ workflowId, runNumber });
   // The description has just brought this node up to date.
   const query = (name: string): Promise<unknown> =>
@@ -161,8 +154,7 @@ async function graphOf(
   try {
     const waits = (await query(GRAPH_QUERIES.waits)) as GraphWait[];
     const letters = (await query(GRAPH_QUERIES.deadLetters)) as DeadLetter[];
-    for (const [nodeName, count] of queued)
-      waits.push({ nodeName, waitsFor: "queue", names: [], count, until: null });
+    waits.push(...stepWaitsOf(pending));
     const deadLetters = letters.map((one) => (view.areHidden ? { ...one, config: "" } : one));
     return { graph: { waits, deadLetters } };
   } catch (error) {

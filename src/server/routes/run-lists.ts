@@ -101,7 +101,14 @@ export async function listRows(
 }
 
 /** The waits that a row shows. The others usually end before a person has read the row. */
-const LONG_WAITS: ReadonlySet<string> = new Set(["queue", "worker", "label", "graph", "isolation"]);
+const LONG_WAITS: ReadonlySet<string> = new Set([
+  "queue",
+  "worker",
+  "label",
+  "graph",
+  "stateCopies",
+  "isolation",
+]);
 
 /** Returns the runs that still exist, each after its row. Only the leader knows which steps have not started, so it is asked once for all. */
 export async function runRows<T extends RunName>(

@@ -4,6 +4,7 @@
  * Invariant: an attempt ends once; whatever its function does afterwards has no effect.
  */
 
+import { RunStepQueue } from "../../api/queue.ts";
 import {
   HeartbeatTimeoutError,
   StepInterruptedError,
@@ -12,7 +13,8 @@ import {
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { isThenable } from "../../util/thenable.ts";
 import type { StepWork } from "../execution/operation.ts";
-import type { StepReader, StepReaders } from "../execution/step-readers.ts";
+import type { OperationTable } from "../execution/operation-table.ts";
+import type { StepReader } from "../execution/step-readers.ts";
 import { type AttemptSpan, activeTracing } from "../execution/tracing.ts";
 import { SPREADABLE, StepRun, type StepRunOptions, type StepRunOwner } from "./step-run.ts";
 import type { StepStreams } from "./step-streams.ts";
@@ -33,7 +35,9 @@ interface StepAttemptOptions extends StepRunOptions {
    */
   readonly slot: StepRunOptions["slot"] & {
     closures: number;
-    readonly executor: { readonly operations: { readonly stepReaders?: StepReaders } } | null;
+    readonly executor: {
+      readonly operations: Pick<OperationTable, "stepReaders" | "retries">;
+    } | null;
   };
   owner: AttemptOwner;
 }
@@ -52,7 +56,6 @@ export interface AttemptProgress {
 
 /** Monotonic time of each attempt's latest heartbeat. Not a field, because most attempts have none. */
 const heartbeatTimes = new WeakMap<StepAttempt, number>();
-
 /** Time that a function gets to stop after its timeout, in ms. */
 const OVERRUN_MS = 5000;
 const OVERRUN =
@@ -67,6 +70,8 @@ export class StepAttempt {
   #clock: AttemptClock | null = null;
   #span: AttemptSpan | null = null;
   #reader: StepReader | undefined;
+  /** The table whose `retries` count this attempt. The run may have another executor when the attempt ends. */
+  #countedIn: Pick<OperationTable, "retries"> | undefined;
 
   constructor(options: StepAttemptOptions) {
     this.#options = options;
@@ -100,6 +105,7 @@ export class StepAttempt {
     this.#span = span;
     let result: unknown;
     let pending: Promise<unknown> | null = null;
+    if (this.number > 1) this.#countRetry();
     this.#reader = slot.executor?.operations.stepReaders?.started(slot.closures === 0);
     const fn = this.#reader?.around(work.fn) ?? work.fn;
     slot.closures += 1;
@@ -169,6 +175,15 @@ export class StepAttempt {
     this.#abortWith({ type: "threw", error }, reason);
   }
 
+  /** An attempt that was only lost with its node has not failed. */
+  #countRetry(): void {
+    const { slot, operation } = this.#options;
+    if (slot.executor === null || !slot.run.pending(operation.key)?.attempt) return;
+    const { operations } = slot.executor;
+    operations.retries = (operations.retries ?? 0) + 1;
+    this.#countedIn = operations;
+  }
+
   #startClock(): void {
     const { work, totalLeftMs: totalMs, node } = this.#options;
     const { timeoutMs, heartbeatTimeoutMs: heartbeatMs } = work.settings;
@@ -215,7 +230,9 @@ export class StepAttempt {
   #maybeWarnOfOverrun(): void {
     const { work, node, operation, slot } = this.#options;
     const { queues, timeoutMs } = work.settings;
-    const queue = queues.find((one) => one.concurrency ?? one.keyConcurrency)?.name;
+    const queue = queues.find(
+      (one) => !(one instanceof RunStepQueue) && (one.concurrency ?? one.keyConcurrency),
+    )?.name;
     if (queue === undefined || this.tookMs <= (timeoutMs ?? Infinity) + OVERRUN_MS) return;
     const fields = { workflowId: slot.run.workflowId, stepName: operation.name, queue };
     node.calls.warnings.warn(queue, fields, OVERRUN);
@@ -237,6 +254,8 @@ export class StepAttempt {
   }
 
   #markEnded(): void {
+    if (this.#countedIn?.retries) this.#countedIn.retries -= 1;
+    this.#countedIn = undefined;
     this.#options.hasEnded = true;
     this.#clock?.stop();
     this.#clock = null;

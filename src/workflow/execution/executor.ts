@@ -54,6 +54,7 @@ import type { RunProgress } from "./run-progress.ts";
 import type { Scope } from "./scope.ts";
 import { Signals } from "./signals.ts";
 import type { StepOptionsReader } from "./step-options.ts";
+import { callAside } from "./step-readers.ts";
 import type { TurnTaker } from "./turn-queue.ts";
 import { WORK_KINDS } from "./work-kinds.ts";
 
@@ -148,9 +149,13 @@ export class RunExecutor implements TurnTaker {
 
   /** The run's logger. It writes only while `isLive`, because otherwise every node and every replay would repeat each line. */
   get logger(): Logger {
-    this.#logger ??= wrapLogger(this.owner.loggerOf(this), (logger, level, fields, message) => {
-      if (this.isLive) logger[level](fields, message);
-    });
+    this.#logger ??= wrapLogger(
+      this.owner.loggerOf(this),
+      (logger, level, fields, message) => {
+        if (this.isLive) this.#callLogger(() => logger[level](fields, message));
+      },
+      (logger, fields) => this.#callLogger(() => logger.child(fields)),
+    );
     return this.#logger;
   }
 
@@ -344,7 +349,7 @@ export class RunExecutor implements TurnTaker {
   callBetweenTurns<T>(read: () => T): T {
     const before = this.#state;
     this.#state = "querying";
-    this.queries.call = {};
+    this.queries.call = { spent: new Set() };
     try {
       return detached(read);
     } finally {
@@ -442,6 +447,11 @@ export class RunExecutor implements TurnTaker {
       if (isHalted(this.#state) || this.consumedThrough !== waiting) return;
       this.block(this.inspector.divergence(event.seq, key));
     }, this.settings.foreignAwaitMs);
+  }
+
+  /** A step or query that logs stays the reader that it is. */
+  #callLogger<T>(call: () => T): T {
+    return this.isInTurn ? callAside(this.operations, call) : call();
   }
 
   #wake(): void {

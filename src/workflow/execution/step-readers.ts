@@ -1,5 +1,6 @@
 /**
- * Tells which attempt of a run reads a variable, so that each gets its own dates from an appended list (context/variable-reads.ts).
+ * Tells which attempt of a run reads a variable, so that each gets its own dates from an appended list (context/variable-reads.ts). Code
+ * that runs *aside*, in a turn but not in its replay, is a reader of its own too.
  *
  * Only an async context can tell parallel steps apart, and up to Node 22 that slows all promises of the process. So an attempt gets one
  * only if its run has such a list and another of its attempts is in progress.
@@ -7,6 +8,7 @@
  * Caveat: a pool that calls a step's callback in another context makes it count as another attempt.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
+import { setImmediate } from "node:timers";
 import type { StepFn } from "../../api/context.ts";
 
 const CONTEXT = new AsyncLocalStorage<StepReader>();
@@ -32,8 +34,7 @@ export class StepReader {
         try {
           return await callAs(this, () => fn(step));
         } finally {
-          contextsInUse -= 1;
-          if (contextsInUse === 0) CONTEXT.disable();
+          releaseContext();
         }
       });
   }
@@ -43,6 +44,30 @@ export class StepReader {
     this.hasEnded = true;
     callAs(this, report);
   }
+}
+
+class AsideReader extends StepReader {}
+
+/**
+ * Calls code that a replay or another node may skip, such as a logger, so that it has no effect on what the function reads. In a run with
+ * appended dates, that includes what it continues in microtasks, which are part of the same turn.
+ */
+export function callAside<T>(run: { readonly stepReaders?: StepReaders }, fn: () => T): T {
+  const reader = new AsideReader(false);
+  if (run.stepReaders === undefined) return callAs(reader, fn);
+  contextsInUse += 1;
+  setImmediate(releaseContext);
+  return CONTEXT.run(reader, callAs<T>, reader, fn);
+}
+
+/** Returns true in code that `callAside` has called. */
+export function isAside(): boolean {
+  return (calling ?? CONTEXT.getStore()) instanceof AsideReader;
+}
+
+function releaseContext(): void {
+  contextsInUse -= 1;
+  if (contextsInUse === 0) CONTEXT.disable();
 }
 
 function callAs<T>(reader: StepReader, fn: () => T): T {

@@ -25,6 +25,7 @@ import type { MissingNode } from "../open-throws.ts";
 import type { Operation } from "../operation.ts";
 import { type NodeKeys, RetriedKeys } from "../retried-keys.ts";
 import { countedAs, type Scope, scopeSegment } from "../scope.ts";
+import { callAside } from "../step-readers.ts";
 import type { GraphHost } from "./context-host.ts";
 import { SagaRun, type UndoHooks } from "./saga.ts";
 import { runScope } from "./scope-and-map.ts";
@@ -215,6 +216,16 @@ export class GraphSupport {
     return this.#executor.operations.lastKey ?? "";
   }
 
+  /** Returns true if an attempt of this step has failed. One that was only lost with its node has not. */
+  hasFailed(key: string): boolean {
+    return (this.#executor.run.pending(key)?.attempt ?? 0) > 0;
+  }
+
+  /** Warns once for all runs of the graph on this node. */
+  foundMistake(message: string, fields: object): void {
+    this.#executor.inspector.useMistakes().warn(message, fields);
+  }
+
   /** Applies the application's interceptors to a function. */
   wrap(fn: StepFn<unknown>): StepFn<unknown> {
     return this.#executor.settings.wrapStep?.(fn) ?? fn;
@@ -391,7 +402,9 @@ export class GraphSupport {
     return isNew && settings.graphEvents?.has(name) === true;
   }
 
-  emit<K extends EventName>(name: K, event: GraphNodeEvents[K]): void {
-    this.#executor.settings.graphEvents?.emit(name, event);
+  /** Makes the event aside, because a replay skips it, and the data of a `flow` node may be items of a variable. */
+  emit<K extends EventName>(name: K, event: () => GraphNodeEvents[K]): void {
+    const { operations, settings } = this.#executor;
+    callAside(operations, () => settings.graphEvents?.emit(name, event()));
   }
 }

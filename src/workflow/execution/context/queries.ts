@@ -11,9 +11,8 @@ import {
   InvalidArgumentError,
   QueryFailedError,
 } from "../../../errors/index.ts";
-import { failureOf } from "../../../model/failure.ts";
 import { decodePayload, encodeChecked } from "../../../model/values/payload-codec.ts";
-import { isCloneFailure } from "../../../util/lazy-copy.ts";
+import type { CopyBudget } from "../../../util/lazy-copy.ts";
 import { SmallMap } from "../../../util/small-map.ts";
 import type { RunExecutor } from "../executor.ts";
 import { payloadLimit } from "../executor-owner.ts";
@@ -45,10 +44,11 @@ export const QUERY_NEXT_RUN: Uint8Array = new Uint8Array(0);
 
 /** The query handlers of one run on this node. */
 export class Queries {
-  /** Stands for the latest call between turns, also that of a validator. Each gets its own dates from a variable. */
-  call: object | null = null;
-  /** Set once such a call has failed to clone a value. Variables then return no lazy copies to these calls. */
-  declare hasFailedClone?: true;
+  /**
+   * Stands for the latest call between turns, also that of a validator. Each gets its own dates from a variable. `spent` has the budgets of
+   * the variables of which it has got a lazy copy.
+   */
+  call: { readonly spent: Set<CopyBudget> } | null = null;
   readonly #handlers = new SmallMap<QueryHandler>();
 
   /** Names that have a handler, in alphabetical order. */
@@ -94,13 +94,14 @@ export function handleQueries(
   executor.queries.handle(name, { scope, answer: answer as (input: unknown) => unknown });
 }
 
-/** Calls user code that only reads, such as a query. If that fails to clone a value, which may be a lazy copy, it gets ordinary copies. */
+/** Calls user code that only reads, such as a query. If it throws after it has got a lazy copy, it is called once more, with new budgets. */
 export function callReader<T>(executor: ContextHost, read: () => T): T {
   try {
     return executor.callBetweenTurns(read);
   } catch (error) {
-    if (executor.queries.hasFailedClone || !isCloneFailure(failureOf(error))) throw error;
-    executor.queries.hasFailedClone = true;
+    const spent = executor.queries.call?.spent;
+    if (!spent?.size) throw error;
+    for (const budget of spent) budget.reset();
     return executor.callBetweenTurns(read);
   }
 }

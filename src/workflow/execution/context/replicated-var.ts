@@ -8,6 +8,9 @@
  * The committed outcome says whether it is an append. So code may change between `update` and `append` under an open run.
  *
  * The value consists of "parts": the last whole assignment, and the appends after it.
+ *
+ * Runs without the rule `sharesVariableReads` discard their templates sooner, and so get new objects where other runs get the same. Their
+ * histories depend on that: `ctx.condition(() => variable.value !== seen)` must wake where it did.
  */
 import type { ReplicatedVar, StepFn, StepOptions } from "../../../api/context.ts";
 import { describeValue, optionsObject } from "../../../api/options.ts";
@@ -26,25 +29,25 @@ import {
 import { NOT_PLAIN, plainCopy } from "../../../model/values/payload-walk.ts";
 import { valueTypes } from "../../../model/values/value-types.ts";
 import { type Assignment, addAssignment, itemsOf } from "../../../util/assignments.ts";
-import { EAGER_COPIES } from "../../../util/lazy-copy.ts";
+import { CopyBudget } from "../../../util/lazy-copy.ts";
 import { ownCopy } from "../../../util/slab.ts";
 import { GrowthWatch } from "../growth-watch.ts";
 import type { OperationHooks, OperationWork } from "../operation.ts";
 import { countedAs } from "../scope.ts";
-import { StepReaders } from "../step-readers.ts";
+import { isAside, StepReaders } from "../step-readers.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
 import {
   AppendedDates,
+  isShared,
   itemsIn,
   ListTemplate,
-  type OlderPart,
-  OlderReads,
+  largeSizeOf,
   read,
   templateOf,
 } from "./variable-reads.ts";
 
 export interface VariableOptions {
-  /** Returns true in the function, its handlers and its conditions; false in a step or a query. */
+  /** Returns true in the function, its handlers and its conditions; false in a step, a query or code that runs only while live. */
   readonly isInTurn: () => boolean;
   /** Returns an object that stands for the running step or query. */
   readonly otherReader: () => object;
@@ -61,23 +64,32 @@ export interface VariableOptions {
   readonly enter: (call: string) => void;
   /** Called when the value becomes, or grows as, an appended list with dates. */
   readonly appendedDates: () => void;
-  /** See `hasFailedClone` of `OperationTable` and of `Queries`. */
-  readonly hasFailedClone: () => boolean;
+  /** Returns true while this node retries a step of the run that has failed, perhaps because it got a lazy copy. */
+  readonly isRetrying: () => boolean;
+  /** Called for each read that returns a lazy copy, with the budget that is spent. */
+  readonly readLazily: (budget: CopyBudget) => void;
   /** Makes the operation of one assignment. */
   readonly assign: (work: OperationWork, hooks: OperationHooks) => Promise<unknown>;
 }
 
 const GROWS =
   "a variable is stored whole with each assignment and keeps growing, which fills the history; use append() for a list, or a plain let";
+const READ_OFTEN =
+  "a large variable is read so often that its reads become lazy copies, which are proxies; read its value once, outside of the loop";
+
+/** First byte of a plain JSON payload. */
+const PLAIN_JSON = 0;
 
 /** One assignment or append, with its decoded value cached for reads. */
-interface Part extends Assignment, OlderPart {
+interface Part extends Assignment {
   /** The encoded value. Null for a pending append of plain data, which is in `copy` and is encoded only on demand. */
   payload: Uint8Array | null;
   /** Made by the first read. */
   template?: unknown;
   /** The appended items, in a copy that no reader has, which saves decoding `payload`. */
   copy?: unknown;
+  /** The dates of the template with their times, which show whether a reader has changed one. Only without `sharesVariableReads`. */
+  dates?: Map<Date, number>;
 }
 
 /** The first `count` parts of a value as one list. `last` shows whether the value still begins with them. */
@@ -99,11 +111,9 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   /** Counter that numbers the assignments in the order of their calls. */
   #assignments = 0;
   #list: JoinedParts | null = null;
-  /** Numbers of reads since the whole value was last assigned. Steps and queries count apart, because a replay lacks them. */
-  #turnReads = 0;
-  #otherReads = 0;
+  /** The copies since the whole value was last assigned. Steps and queries count apart, because a replay lacks them. */
+  #budgets: { readonly turns: CopyBudget; readonly others: CopyBudget } | null = null;
   #dates: AppendedDates | null = null;
-  #older: OlderReads<Part> | null = null;
   #growth: GrowthWatch | null = null;
 
   constructor(name: string, options: VariableOptions) {
@@ -112,15 +122,8 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   }
 
   get value(): T {
-    const parts = this.#options.rules.readsOwnAssignments ? this.#parts() : this.#consumed;
-    const { rules, isInTurn, hasFailedClone } = this.#options;
-    if (!rules.sharesVariableReads)
-      return (this.#older ??= new OlderReads<Part>(this.#decode.bind(this))).read(parts) as T;
-    const [first] = parts;
-    const reads = isInTurn() ? (this.#turnReads += 1) : (this.#otherReads += 1);
-    const isLazy = reads > EAGER_COPIES && !hasFailedClone();
-    if (first !== undefined && parts.length === 1) return read(this.#template(first), isLazy) as T;
-    return this.#joined(parts).read(isLazy) as T;
+    const template = this.#currentTemplate();
+    return read(template, this.#isLazy(template)) as T;
   }
 
   set(value: T): Promise<void> {
@@ -172,7 +175,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   #assign(value: unknown, call: "set" | "update" | "append"): Promise<unknown> {
     const outlivesCancel = this.#options.rules.readsOwnAssignments;
     const isAppend = call === "append";
-    if (!isAppend) this.#turnReads = this.#otherReads = 0;
+    if (!isAppend) this.#budgets = null;
     this.#assignments += 1;
     const number = this.#assignments;
     // Plain items are only copied here. The leader encodes them when it proposes, so followers and replays save that work.
@@ -190,8 +193,8 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     if (made !== null) {
       addAssignment(this.#parts(), made);
       this.#pending.add(made);
-      this.#older?.changed(made);
-      if (isAppend && this.#options.rules.sharesVariableReads) this.#appended(made);
+      if (!this.#options.rules.sharesVariableReads) this.#list = null;
+      else if (isAppend) this.#appended(made);
     }
     const revert = (): void => {
       if (made !== null && this.#pending.delete(made)) this.#changed();
@@ -232,8 +235,8 @@ export class VariableCell<T> implements ReplicatedVar<T> {
       made.copy =
         isAppend && made.template === undefined && valueTypes.size === 0 ? decoded : undefined;
       addAssignment(this.#consumed, made);
-      this.#older?.changed(made);
-      if (!isAppend) this.#list = null;
+      if (!this.#options.rules.sharesVariableReads) made.template = made.copy = undefined;
+      if (!isAppend || !this.#options.rules.sharesVariableReads) this.#list = null;
     } else {
       addAssignment(this.#consumed, { number, isAppend: !!isAppend, payload: ownCopy(payload) });
       this.#changed();
@@ -252,7 +255,6 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   }
 
   #changed(): void {
-    this.#older?.changed(null);
     this.#assigned = null;
     this.#list = null;
   }
@@ -279,6 +281,31 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     return payload === null ? plainCopy(copy, Infinity) : decodePayload(payload, this.#name);
   }
 
+  #currentTemplate(): unknown {
+    const { rules } = this.#options;
+    const parts = rules.readsOwnAssignments ? this.#parts() : this.#consumed;
+    const [first] = parts;
+    if (first === undefined || parts.length > 1) return this.#joined(parts).renew();
+    const isCached = rules.sharesVariableReads || first.payload?.[0] === PLAIN_JSON;
+    return this.#template(isCached ? first : { ...first, template: undefined });
+  }
+
+  /** Counts a read, and returns true if it is to be a lazy copy. */
+  #isLazy(template: unknown): boolean {
+    const { rules, isInTurn, isRetrying, readLazily } = this.#options;
+    const size = largeSizeOf(template);
+    if (size === 0 || !rules.sharesVariableReads) return false;
+    const { turns, others } = (this.#budgets ??= {
+      turns: new CopyBudget(),
+      others: new CopyBudget(),
+    });
+    const budget = isInTurn() ? turns : others;
+    const isLazy = budget.isSpent && !(budget === others && isRetrying());
+    if (isLazy) readLazily(budget);
+    else budget.spend(size);
+    return isLazy;
+  }
+
   #joined(parts: readonly Part[]): ListTemplate {
     if (this.#list === null || parts[this.#list.count - 1] !== this.#list.last) {
       const { isInTurn, otherReader } = this.#options;
@@ -288,16 +315,27 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     const list = this.#list;
     for (; list.count < parts.length; list.count += 1) {
       list.last = parts[list.count] as Part;
-      list.template.append(this.#template(list.last));
+      const template = this.#template(list.last);
+      list.template.append(template);
+      const { dates } = list.last;
+      if (dates !== undefined && (dates.size > 0 || !isShared(template))) this.#list = null;
     }
     return list.template;
   }
 
   #template(part: Part): unknown {
-    return (part.template ??= templateOf(
-      part.copy ?? decodeWithoutTypes(part.payload as Uint8Array, this.#name),
-    ));
+    if (part.template !== undefined && !isOutdated(part)) return part.template;
+    if (!this.#options.rules.sharesVariableReads) part.dates = new Map();
+    const value = part.copy ?? decodeWithoutTypes(part.payload as Uint8Array, this.#name);
+    return (part.template = templateOf(value, part.dates));
   }
+}
+
+/** Without `sharesVariableReads`, reads share a part only if it has nothing but plain data and dates, and until one of those is changed. */
+function isOutdated({ template, dates }: Part): boolean {
+  if (dates === undefined) return false;
+  for (const [date, time] of dates) if (date.getTime() !== time) return true;
+  return !isShared(template);
 }
 
 /** Implements `ctx.replicatedVar`. Resolves once the initial value is committed; if that is a function, it runs as a step. */
@@ -310,6 +348,7 @@ export function openVariable<T>(
   const base = countedAs("var", name);
   const { rules } = executor.call;
   const stepReaders = (): StepReaders => (executor.operations.stepReaders ??= new StepReaders());
+  let hasWarned = false;
   const cell = new VariableCell<T>(name, {
     rules,
     limitBytes: executor.settings.payloadBytesMax,
@@ -320,13 +359,16 @@ export function openVariable<T>(
     enter: (call) => {
       executor.enter(call);
     },
-    isInTurn: () => executor.state === "turn" || executor.state === "evaluating",
+    isInTurn: () => (executor.state === "turn" || executor.state === "evaluating") && !isAside(),
     otherReader: () =>
       (executor.state === "querying" ? executor.queries.call : null) ?? stepReaders().current,
     appendedDates: stepReaders,
-    hasFailedClone: () =>
-      executor.operations.hasFailedClone === true ||
-      (executor.state === "querying" && executor.queries.hasFailedClone === true),
+    isRetrying: () => (executor.operations.retries ?? 0) > 0,
+    readLazily: (budget) => {
+      if (executor.state === "querying") executor.queries.call?.spent.add(budget);
+      if (!hasWarned) executor.inspector.useMistakes().warn(READ_OFTEN, { variable: name });
+      hasWarned = true;
+    },
     assign: (work, hooks) => {
       executor.continuation.assigned(name);
       const isShielded =

@@ -38,6 +38,7 @@ import { caught, type Logger } from "../../../util/logger.ts";
 import { hexOfId } from "../../../util/slab.ts";
 import { catchRejection } from "../../../util/thenable.ts";
 import { countedAs, handlersAround, type RunRandom, type Scope } from "../scope.ts";
+import { callAside } from "../step-readers.ts";
 import { AgentSupport } from "./agent-support.ts";
 import { setAttributes } from "./attributes.ts";
 import type { ContextHost } from "./context-host.ts";
@@ -459,7 +460,10 @@ function callWhenLive(executor: ContextHost, fn: () => unknown): void {
     executor.logger.warn(caught(error), "a function passed to ctx.whenLive threw");
   };
   try {
-    catchRejection(executor.callBetweenTurns(fn), failed);
+    catchRejection(
+      executor.callBetweenTurns(() => callAside(executor.operations, fn)),
+      failed,
+    );
   } catch (error) {
     failed(error);
   }

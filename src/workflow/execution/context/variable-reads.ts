@@ -6,9 +6,7 @@
  */
 import { inspect, types } from "node:util";
 import { countParts, deepCopy, isContainer } from "../../../model/values/deep-copy.ts";
-import { findType } from "../../../model/values/value-types.ts";
-import { itemsOf } from "../../../util/assignments.ts";
-import { type Container, EAGER_SIZE_MAX, lazyCopy, shallowCopy } from "../../../util/lazy-copy.ts";
+import { type Container, lazyCopy, SMALL_PARTS_MAX, shallowCopy } from "../../../util/lazy-copy.ts";
 
 /** A part of a template that each read copies. */
 class Unshared {
@@ -39,14 +37,30 @@ class Unshared {
   }
 }
 
-/** Turns a value from `decodeWithoutTypes` into a template, in place. */
-export function templateOf(value: unknown): unknown {
+/** Turns a value from `decodeWithoutTypes` into a template, in place. With `sharedDates`, reads share its dates, which are added there. */
+export function templateOf(value: unknown, sharedDates?: Map<Date, number>): unknown {
   if (typeof value !== "object" || value === null) return value;
-  if (!isContainer(value)) return new Unshared(value, null, countParts(value, EAGER_SIZE_MAX));
+  if (!isContainer(value)) {
+    if (sharedDates === undefined || !types.isDate(value))
+      return new Unshared(value, null, countParts(value, SMALL_PARTS_MAX));
+    sharedDates.set(value, value.getTime());
+    return value;
+  }
   const whole = new Unshared(value, [], 1);
   for (const key of Array.isArray(value) ? value.keys() : Object.keys(value))
-    whole.count(key, (value[key] = templateOf(value[key])));
+    whole.count(key, (value[key] = templateOf(value[key], sharedDates)));
   return whole.keys?.length === 0 ? Object.freeze(value) : whole;
+}
+
+/** Returns true if all reads of a template are the same object. */
+export function isShared(template: unknown): boolean {
+  return !(template instanceof Unshared);
+}
+
+/** Returns the number of fields and items that a read takes if a lazy copy could spare that work; otherwise 0. */
+export function largeSizeOf(template: unknown): number {
+  const isLarge = template instanceof Unshared && template.size > SMALL_PARTS_MAX;
+  return isLarge && template.keys?.length ? template.size : 0;
 }
 
 /** Returns the templates of the items, if this is the template of an array. */
@@ -59,9 +73,9 @@ export function itemsIn(template: unknown): readonly unknown[] | null {
 export function read(template: unknown, isLazy: boolean): unknown {
   if (!(template instanceof Unshared)) return template;
   const readPart = isLazy ? readLazily : readAll;
-  const { source, keys, size } = template;
+  const { source, keys } = template;
   if (keys === null) return deepCopy(source);
-  if (isLazy && size > EAGER_SIZE_MAX) return lazyCopy(source, readPart, true);
+  if (isLazy && largeSizeOf(template) > 0) return lazyCopy(source, readPart, true);
   const copy = shallowCopy(source);
   for (const key of keys) copy[key] = readPart(copy[key]);
   return Object.freeze(copy);
@@ -171,7 +185,7 @@ export class AppendedDates {
   readonly #function = new Reading();
   readonly #others = new WeakMap<object, Reading>();
 
-  /** `reader` returns an object that stands for the running step or query; null in the function, its handlers and its conditions. */
+  /** `reader` returns an object that stands for the running step, query or log line; null in the function, its handlers and its conditions. */
   constructor(reader: () => object | null) {
     this.#reader = reader;
   }
@@ -243,19 +257,17 @@ export class ListTemplate {
     this.#frozen = null;
   }
 
-  /** Returns a frozen copy. */
-  read(isLazy: boolean): unknown {
+  /** Called for each read. Returns the template of the list as its reader sees it. */
+  renew(): unknown {
     const renewed = this.#hasSealed ? this.#dates.renew() : null;
     if (renewed !== null && renewed.forms.size > 0) {
       const items = this.#with(renewed.forms);
-      if (!renewed.areShared) return read(items, isLazy);
+      if (!renewed.areShared) return items;
       for (const [item, form] of renewed.forms) item.sealed = form;
       this.#items = items;
       this.#frozen = null;
     }
-    return this.#items.keys?.length
-      ? read(this.#items, isLazy)
-      : (this.#frozen ??= readAll(this.#items));
+    return this.#items.keys?.length ? this.#items : (this.#frozen ??= readAll(this.#items));
   }
 
   /** Returns the items with other forms. It copies them, because the source of a lazy copy must not change. */
@@ -265,66 +277,4 @@ export class ListTemplate {
     for (const [{ index, sealed }, form] of forms) if (copy[index] === sealed) copy[index] = form;
     return new Unshared(copy, keys, size);
   }
-}
-
-/** First byte of a plain JSON payload, whose decoded value can be frozen completely. */
-const PLAIN_JSON = 0;
-
-/** An assignment or append, as `OlderReads` sees it. */
-export interface OlderPart {
-  readonly payload: Uint8Array | null;
-  /** A frozen copy. Dates cannot be frozen, so their times show whether the function has changed one. */
-  frozen?: { value: unknown; dates: { date: Date; time: number }[] } | undefined;
-}
-
-/** All reads without the rule `sharesVariableReads`. Histories and steps depend on exactly which of their objects are identical. */
-export class OlderReads<Part extends OlderPart> {
-  readonly #decode: (part: Part) => unknown;
-  /** The last list of several parts, if it is frozen completely. */
-  #list: readonly unknown[] | null = null;
-
-  constructor(decode: (part: Part) => unknown) {
-    this.#decode = decode;
-  }
-
-  /** Called when an assignment is made, committed or reverted. */
-  changed(part: Part | null): void {
-    if (part !== null) part.frozen = undefined;
-    this.#list = null;
-  }
-
-  read(parts: readonly Part[]): unknown {
-    const [first] = parts;
-    if (first !== undefined && parts.length === 1)
-      return first.payload?.[0] === PLAIN_JSON
-        ? this.#readPart(first)
-        : deepFreeze(this.#decode(first), []);
-    if (this.#list !== null) return this.#list;
-    const list: unknown[] = [];
-    for (const part of parts) for (const item of itemsOf(this.#readPart(part))) list.push(item);
-    if (parts.every((part) => part.frozen?.dates.length === 0)) this.#list = list;
-    return Object.freeze(list);
-  }
-
-  #readPart(part: Part): unknown {
-    const copy = part.frozen;
-    if (copy?.dates.every(({ date, time }) => date.getTime() === time)) return copy.value;
-    const mutable: object[] = [];
-    const value = deepFreeze(this.#decode(part), mutable);
-    const dates = mutable.filter(types.isDate).map((date) => ({ date, time: date.getTime() }));
-    if (dates.length === mutable.length) part.frozen = { value, dates };
-    return value;
-  }
-}
-
-/** Freezes a decoded value, and adds the objects that can still be changed to `mutable`. */
-function deepFreeze(value: unknown, mutable: object[]): unknown {
-  if (typeof value !== "object" || value === null) return value;
-  if (!isContainer(value)) mutable.push(value);
-  // Object.freeze refuses views that have elements.
-  if (ArrayBuffer.isView(value)) return value;
-  // Instances of registered classes are not frozen, because their methods may write to their fields.
-  if (findType(value) !== undefined) return value;
-  for (const part of Object.values(value)) deepFreeze(part, mutable);
-  return Object.freeze(value);
 }
