@@ -1,8 +1,10 @@
 /**
- * A graph sends 4,000 invoices at once. Each node has its own copy of the state, and pays only for the row that it reads.
+ * A graph sends the 4,000 invoices of its state. Each node has its own copy of that state, so the run starts only as many nodes at once as
+ * the heap has room for, and its status says so. With a `concurrency` on the node, you would choose that number yourself.
  *
  *   npx tsx --max-old-space-size=256 examples/45-many-rows.ts
  */
+import { EventEmitter, once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,6 +16,16 @@ interface Billing {
   sent: string[];
 }
 
+/** Keeps the first nodes waiting until the status is printed. */
+const events = new EventEmitter();
+const printed = once(events, "printed");
+
+async function mailService(): Promise<void> {
+  events.emit("called");
+  await printed;
+  await delay(100);
+}
+
 const billing = defineGraph<Billing, { split: void; send: number }>({
   name: "billing",
   version: 1,
@@ -23,7 +35,7 @@ const billing = defineGraph<Billing, { split: void; send: number }>({
     split: (ctx, { invoices }) => ({ nextNodes: invoices.map((_, at) => ctx.next("send", at)) }),
     send: async (_ctx, state, at) => {
       const invoice = state.invoices[at];
-      await delay(500); // the mail service
+      await mailService();
       return { update: { sent: invoice ? [invoice.to] : [] } };
     },
   },
@@ -35,7 +47,16 @@ const invoices = Array.from({ length: 4000 }, (_, at) => ({
   to: `customer${at}@example.com`,
   dueAt: new Date(),
 }));
-const { sent } = await runtime.runWorkflow(billing, { initialState: { invoices, sent: [] } });
+const called = once(events, "called");
+const run = await runtime.startWorkflow(billing, { initialState: { invoices, sent: [] } });
+
+await called;
+const { waits } = await runtime.graph.getRun(run.workflowId).getStatus();
+for (const { count, nodeName, waitsFor } of waits)
+  console.log(`${count} executions of ${nodeName} wait for ${waitsFor}.`);
+events.emit("printed");
+
+const { sent } = await run.waitForCompletion();
 console.log(`Sent ${new Set(sent).size} invoices.`);
 
 await runtime.close();
