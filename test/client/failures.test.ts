@@ -4,10 +4,10 @@ import { connect, NotSignedInError, RoleTooLowError } from "raftwork/client";
 import { expect, test } from "vitest";
 import { type ConnectOptions, HttpClient } from "../../src/client/connect.ts";
 import { Sender } from "../../src/client/sender.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { secureIds } from "../../src/util/ids.ts";
 import { openServed } from "../server/support/served.ts";
 import { errorOf } from "../support/promises.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 type Answer = (url: URL, init: RequestInit) => Promise<Response>;
 

@@ -3,10 +3,10 @@
 import { expect, test } from "vitest";
 import { BootstrapVote, VOTE_MS } from "../../src/cluster/bootstrap.ts";
 import { KnownCandidates } from "../../src/cluster/discovery/discoveries.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { range, slowTest, some } from "../support/suite.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { newCluster } from "./open.ts";
 
 function addressOf(nodeId: string): string {

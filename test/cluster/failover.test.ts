@@ -3,8 +3,8 @@
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { Failover } from "../../src/cluster/failover.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { NodeCluster } from "../support/cluster.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { openCluster } from "./open.ts";
 import { seeds } from "./seeds.ts";
 

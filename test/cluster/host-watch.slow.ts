@@ -5,13 +5,13 @@ import { HostWatch, type HostWatchOptions } from "../../src/cluster/host-watch.t
 import type { Status } from "../../src/raft/status.ts";
 import type { Replica } from "../../src/replica/replica.ts";
 import { PausableScheduler } from "../../src/testing/pausable-scheduler.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { SnapshotCluster } from "../replica/snapshot-cluster.ts";
 import { GROUP } from "../support/log-node.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { fullTest, some } from "../support/suite.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 const IDS = [1, 2, 3];
 const TIMEOUT_MS = 2000;

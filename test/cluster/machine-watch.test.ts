@@ -1,8 +1,8 @@
 /** Goal: a save that waits for the compaction of large values is no stalled disk. Method: a write that never ends, on virtual time. */
 import { expect, test } from "vitest";
 import { MachineWatch } from "../../src/cluster/machine-watch.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { silentLogger } from "../../src/util/logger.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 const MEBIBYTE = 1024 * 1024;
 const WRITE = {};

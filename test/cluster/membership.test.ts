@@ -7,8 +7,8 @@ import type { ConfChange } from "../../src/raft/conf-change.ts";
 import type { RawNode } from "../../src/raft/raw-node.ts";
 import type { ProgressStatus, Status } from "../../src/raft/status.ts";
 import { type ConfState, EMPTY_CONF_STATE } from "../../src/raft/types.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { silentLogger } from "../../src/util/logger.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { LEADER, leaderStatus, progressOf } from "./leader-status.ts";
 
 /** Maximum interval between checks. */

@@ -6,8 +6,8 @@ import { encodeLeaveAnswer, type LeaveAnswer } from "../../src/cluster/messages.
 import { handleLeave, removeMember } from "../../src/cluster/removal.ts";
 import { MemberNotFoundError, PeerUnreachableError } from "../../src/errors/index.ts";
 import type { Member, Members } from "../../src/model/commands/members.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import type { Transport } from "../../src/transport/transport.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 const MEMBER: Member = {
   nodeId: "n2",

@@ -3,10 +3,10 @@
 // the watermark file), and then once for each of them, dying there.
 import { describe, expect, test } from "vitest";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { finish, GROUP, type LogNode, openLogNode } from "../support/log-node.ts";
 import { some } from "../support/suite.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 const COMMANDS = 14;
 

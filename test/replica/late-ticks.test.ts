@@ -5,8 +5,8 @@ import { expect, test } from "vitest";
 import { type Message, type MessageInit, makeMessage } from "../../src/raft/types.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { PausableScheduler } from "../../src/testing/pausable-scheduler.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { finish, GROUP, type LogNode, openLogNode } from "../support/log-node.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 const SEED = 41;
 const TICK_MS = 15;

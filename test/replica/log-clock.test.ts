@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { LogClock } from "../../src/replica/log-clock.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 async function pass(scheduler: VirtualScheduler, ms: number): Promise<void> {
   await scheduler.run({ untilMs: scheduler.now() + ms });

@@ -4,7 +4,6 @@ import { describe, expect, test } from "vitest";
 import { BATCH_OVERHEAD_BYTES } from "../../src/model/wire/batch.ts";
 import { type DiskFaults, MemoryDisk } from "../../src/storage/memory-disk.ts";
 import type { StorageBackend, WriteBatch } from "../../src/storage/table/key-value-store.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import {
   finish,
   GROUP,
@@ -12,6 +11,7 @@ import {
   type LogNodeOptions,
   openLogNode,
 } from "../support/log-node.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 interface World {
   readonly scheduler: VirtualScheduler;

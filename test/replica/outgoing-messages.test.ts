@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { type Message, makeEntry, makeMessage, NO_ENTRIES } from "../../src/raft/types.ts";
 import { dropSuperseded, OutgoingMessages } from "../../src/replica/outgoing-messages.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 const term = 3;
 const entries = [makeEntry({ term, index: 8, type: "normal", data: new Uint8Array(1) })];

@@ -2,8 +2,8 @@
 import { expect, test, vi } from "vitest";
 import type { Message } from "../../src/raft/types.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { finish, GROUP, openLogNode } from "../support/log-node.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 test("a lone leader rests until a learner is added", async () => {
   const scheduler = new VirtualScheduler();

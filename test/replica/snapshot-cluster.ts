@@ -1,10 +1,10 @@
 // Log hosts on in-memory disks, with a network that carries snapshots, for snapshot tests.
 import { expect } from "vitest";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { LogNetwork } from "../support/log-network.ts";
 import { finish, GROUP, type LogNode, openLogNode } from "../support/log-node.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 export interface ClusterOptions {
   readonly seed: number;

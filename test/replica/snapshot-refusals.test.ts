@@ -6,8 +6,8 @@ import { type Entry, type Message, makeMessage } from "../../src/raft/types.ts";
 import type { ChunkSource } from "../../src/replica/snapshots.ts";
 import { encodeChunk, encodeSnapshotHeader } from "../../src/storage/group/snapshot.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { finish, GROUP, type LogNode, openLogNode } from "../support/log-node.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 const CONF = {
   voters: [1, 2, 3],

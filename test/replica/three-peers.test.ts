@@ -4,9 +4,9 @@ import { describe, expect, test } from "vitest";
 import type { Message } from "../../src/raft/types.ts";
 import type { ReplicaLimits } from "../../src/replica/options.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { finish, GROUP, type LogNode, openLogNode } from "../support/log-node.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 const MIB = 1024 * 1024;
 

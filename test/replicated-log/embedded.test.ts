@@ -6,11 +6,11 @@ import { STORAGE_FORMAT_VERSION as formatVersion } from "../../src/storage/journ
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
 import { PausableScheduler } from "../../src/testing/pausable-scheduler.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { LogNetwork } from "../support/log-network.ts";
 import { finish, GROUP } from "../support/log-node.ts";
 import { cases, testSeed } from "../support/suite.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { type Harness, LIMITS, testReplicatedLog } from "./conformance.ts";
 
 async function open(size: number): Promise<Harness> {

@@ -7,10 +7,10 @@ import { checkExecution, type RuntimeOptions } from "../../src/runtime/options.t
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { openRuntime } from "../../src/testing/custom-runtime.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { type IdSource, SeededIds } from "../../src/util/ids.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 export interface World {
   readonly scheduler: VirtualScheduler;

@@ -13,11 +13,11 @@ import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
 import { JOURNAL_FILE_BYTES } from "../../src/storage/journal/journal.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { openRuntime } from "../../src/testing/custom-runtime.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededIds } from "../../src/util/ids.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { readCommitted } from "../support/committed.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { defineProgram, type ProgramInput } from "./one-node-program.ts";
 import { OutsideWorld } from "./one-node-world.ts";
 

@@ -3,8 +3,8 @@
 import { describe, expect, test } from "vitest";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { NodeStore, type NodeStoreOptions } from "../../src/storage/node-store.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { finish } from "../support/log-node.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { dataAt, framesOf, grown, journalFile, lastOf } from "./journals.ts";
 import { ALONE, bytesOf, entry, IDENTITY, part, rowsOf } from "./support.ts";
 

@@ -15,10 +15,10 @@ import { EVENT_NAMES, EventHub } from "../../src/runtime/node-events.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
 import type { OpenRuntimeOptions, openNode } from "../../src/testing/custom-runtime.ts";
 import { MemoryNodes } from "../../src/testing/memory-nodes.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import type { StepInterceptor } from "../../src/workflow/execution/executor-owner.ts";
 import { type LogLine, recordingLogger } from "./recording-logger.ts";
+import { VirtualScheduler } from "./virtual-scheduler.ts";
 
 /** How nodes of a test are opened. */
 export interface TestNodeOptions {

@@ -12,10 +12,10 @@ import type { Entry } from "../../src/raft/types.ts";
 import { Overlay } from "../../src/storage/group/overlay.ts";
 import { NodeStore, type NodeStoreOptions } from "../../src/storage/node-store.ts";
 import type { StorageBackend } from "../../src/storage/table/key-value-store.ts";
-import { StateDigest } from "../../src/testing/state-digest.ts";
 import { loadState } from "../../src/workflow/apply/apply-loop.ts";
 import { idempotencyKeyOf } from "../../src/workflow/attempt/step-run.ts";
 import { MemoryState } from "./memory-state.ts";
+import { StateDigest } from "./state-digest.ts";
 
 const GROUP = 1;
 const WHOLE_STATE: KeyRange = { gte: "", lt: "\u{10ffff}" };

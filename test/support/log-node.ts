@@ -10,8 +10,8 @@ import { LogHost, type LogHostOptions } from "../../src/replica/log-host.ts";
 import { STORAGE_FORMAT_VERSION } from "../../src/storage/journal/records.ts";
 import type { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { NodeStore, type NodeStoreOptions } from "../../src/storage/node-store.ts";
-import type { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
+import type { VirtualScheduler } from "./virtual-scheduler.ts";
 
 /** The group of all log tests. */
 export const GROUP = 1;

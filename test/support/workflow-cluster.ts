@@ -11,8 +11,6 @@ import { LogHost } from "../../src/replica/log-host.ts";
 import { STORAGE_FORMAT_VERSION } from "../../src/storage/journal/records.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
-import { StateDigest } from "../../src/testing/state-digest.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededIds } from "../../src/util/ids.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
@@ -20,6 +18,8 @@ import { Registry } from "../../src/workflow/execution/registry.ts";
 import { WorkflowGroup } from "../../src/workflow/group.ts";
 import { LogNetwork } from "./log-network.ts";
 import { finish, GROUP } from "./log-node.ts";
+import { StateDigest } from "./state-digest.ts";
+import { VirtualScheduler } from "./virtual-scheduler.ts";
 
 /** One process. */
 export interface WorkflowNode {

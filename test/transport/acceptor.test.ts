@@ -1,7 +1,7 @@
 // Goal: a closed node starts no timer for streams that still arrive. Method: fake streams.
 import { expect, test } from "vitest";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { Acceptor, type AcceptorParts } from "../../src/transport/acceptor.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 test("a stream that arrives after the close is aborted at once, and not waited for", async () => {
   const scheduler = new VirtualScheduler();

@@ -5,12 +5,12 @@ import { Registry } from "prom-client";
 import { expect, test } from "vitest";
 import { WorkflowRuntime } from "../../src/index.ts";
 import { serve } from "../../src/server/serve.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { ExpiryWatch } from "../../src/transport/certificate-expiry.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 import { reservePorts } from "../support/ports.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { TLS_FILES, tlsOf } from "./secured-nodes.ts";
 
 const HOUR_MS = 3_600_000;

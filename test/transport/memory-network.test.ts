@@ -1,7 +1,7 @@
 // Faults of the in-memory network, and that the same seed gives the same faults.
 import { describe, expect, test } from "vitest";
 import { MemoryNetwork, type MemoryNetworkFaults } from "../../src/testing/memory-network.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { CLUSTER, introduce, messageOf, Recorder, type TestNode } from "./nets.ts";
 
 class World {

@@ -3,7 +3,6 @@
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { type Message, type MessageInit, makeMessage } from "../../src/raft/types.ts";
 import { MemoryNetwork } from "../../src/testing/memory-network.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { GrpcWire, openGrpcTransport } from "../../src/transport/grpc-transport.ts";
 import {
   checkSettings,
@@ -21,6 +20,7 @@ import type { Wire } from "../../src/transport/wire.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import { systemScheduler } from "../../src/util/scheduler.ts";
 import { HoldableTimers } from "../support/holdable-timers.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { LONG_TIMEOUTS } from "../support/waiting.ts";
 
 export const CLUSTER = "cluster-1";

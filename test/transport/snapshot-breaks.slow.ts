@@ -2,7 +2,6 @@
 // are bounded, and a healthy sender is never mistaken for a faulty one.
 import { describe, expect, test } from "vitest";
 import { MemoryNetwork } from "../../src/testing/memory-network.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { NodeTransport } from "../../src/transport/node-transport.ts";
 import {
   encodeAnswer,
@@ -14,6 +13,7 @@ import { SNAPSHOT_METHOD } from "../../src/transport/snapshot-sender.ts";
 import type { Transport } from "../../src/transport/transport.ts";
 import type { Wire } from "../../src/transport/wire.ts";
 import { SeededRandom } from "../../src/util/random.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { CLUSTER, introduce, NETS, type Net, Recorder, type TestNode } from "./nets.ts";
 
 const HEADER = new Uint8Array([1, 2, 3]);

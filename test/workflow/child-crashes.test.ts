@@ -6,8 +6,8 @@ import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { Command, Send } from "../../src/model/commands/command.ts";
 import { decodeCommand } from "../../src/model/commands/command.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { FakeDisk } from "../support/fake-log.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { commandsOf, Harness, type HarnessOptions } from "./harness.ts";
 
 const child = defineWorkflow({ name: "child", version: 1 }, async (ctx, n: number) => {

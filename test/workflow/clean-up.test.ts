@@ -7,7 +7,7 @@ import type { StepContext, StepOptions } from "../../src/api/context.ts";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
 import type { Saga } from "../../src/api/saga.ts";
 import { SagaFailedError, ScopeTimeoutError } from "../../src/errors/index.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { type Context } from "../support/workflows.ts";
 import { Harness, type LogLine, recordingLogger } from "./harness.ts";
 

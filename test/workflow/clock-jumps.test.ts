@@ -7,7 +7,7 @@ import { defineWorkflow } from "../../src/api/definition.ts";
 import { DEDUPE_WINDOW_MS, HISTORY_LIMITS, ID_BYTES } from "../../src/model/base/limits.ts";
 import { encodeCommand } from "../../src/model/commands/command.ts";
 import { encodePayload } from "../../src/model/values/payload-codec.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { Harness } from "./harness.ts";
 
 const listen = defineWorkflow({ name: "listen", version: 1 }, async (ctx) => {

@@ -9,13 +9,13 @@ import type { LogEvent } from "../../src/model/state/replicated-log.ts";
 import { encodeBatch } from "../../src/model/wire/batch.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { TestRuntime } from "../../src/testing/test-runtime.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { noGuard } from "../../src/workflow/execution/run-guard.ts";
 import { TurnQueue, type TurnTaker } from "../../src/workflow/execution/turn-queue.ts";
 import { WorkflowGroup } from "../../src/workflow/group.ts";
 import { Proposals } from "../../src/workflow/leader/proposals.ts";
 import { finish } from "../support/log-node.ts";
 import { LoopScheduler } from "../support/loop-scheduler.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { StoreReplica } from "./store-replica.ts";
 
 const range = (length: number): number[] => Array.from({ length }, (_, at) => at);

@@ -5,8 +5,8 @@
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { decodeCommand } from "../../src/model/commands/command.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { FakeDisk } from "../support/fake-log.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { commandsOf, Harness } from "./harness.ts";
 
 let calls: string[] = [];

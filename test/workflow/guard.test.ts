@@ -5,8 +5,8 @@
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { RunName } from "../../src/model/state/state-keys.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import type { RunGuard } from "../../src/workflow/execution/run-guard.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { Harness } from "./harness.ts";
 
 class RecordingGuard implements RunGuard {

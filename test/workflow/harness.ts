@@ -10,7 +10,6 @@ import { HISTORY_LIMITS, RETENTION } from "../../src/model/base/limits.ts";
 import { type Command, decodeCommand } from "../../src/model/commands/command.ts";
 import { encodePayload } from "../../src/model/values/payload-codec.ts";
 import { decodeBatch } from "../../src/model/wire/batch.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { parseDuration } from "../../src/util/duration.ts";
 import { SeededIds } from "../../src/util/ids.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
@@ -23,6 +22,7 @@ import type { DeterminismMismatch } from "../../src/workflow/execution/verificat
 import { type GroupListener, WorkflowGroup } from "../../src/workflow/group.ts";
 import { FakeDisk, FakeLog } from "../support/fake-log.ts";
 import { finish } from "../support/log-node.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 export { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 

@@ -3,8 +3,8 @@
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { RunOf } from "../../src/api/run.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { FakeDisk } from "../support/fake-log.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { Harness } from "./harness.ts";
 
 /** A leader and a follower that have the same definitions. */

@@ -5,7 +5,7 @@
 import { describe, expect, test } from "vitest";
 import { LEVELS } from "../../src/model/base/levels.ts";
 import { recordHistory, replayHistory } from "../../src/testing/index.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { type Context, workflowOf } from "../support/workflows.ts";
 import {
   commandsOf,

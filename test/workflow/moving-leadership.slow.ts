@@ -11,7 +11,6 @@ import type { StepContext } from "../../src/api/context.ts";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
 import { decodePayload } from "../../src/model/values/payload-codec.ts";
 import { encodeBatch } from "../../src/model/wire/batch.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import type { EngineSettings } from "../../src/workflow/engine.ts";
 import { randomFor, type SimRandom } from "../simulation/core/random.ts";
@@ -19,6 +18,7 @@ import { seeds } from "../storage/support.ts";
 import { FakeDisk } from "../support/fake-log.ts";
 import { finish } from "../support/log-node.ts";
 import { cases } from "../support/suite.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { type Context } from "../support/workflows.ts";
 import { commandsOf, Harness } from "./harness.ts";
 

@@ -5,7 +5,6 @@ import type { ActiveRun } from "../../src/machine/effects.ts";
 import { REPLAY_RULES, rulesOf } from "../../src/model/base/replay-rules.ts";
 import type { RunEvent } from "../../src/model/history-event.ts";
 import { decodePayload, encodePayload } from "../../src/model/values/payload-codec.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { randomId } from "../../src/util/ids.ts";
 import { systemScheduler } from "../../src/util/scheduler.ts";
 import { TaskGroup } from "../../src/util/task-group.ts";
@@ -19,6 +18,7 @@ import { TurnQueue, type TurnTaker } from "../../src/workflow/execution/turn-que
 import { DueTimers, type Timer, TimerHeap } from "../../src/workflow/leader/timers.ts";
 import { LoopScheduler } from "../support/loop-scheduler.ts";
 import { MemoryState } from "../support/memory-state.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 describe("TurnQueue", () => {
   test("a turn is directly followed by its drain, in request order", () => {

@@ -8,10 +8,10 @@ import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { decodeCommand } from "../../src/model/commands/command.ts";
 import { decodeBatch } from "../../src/model/wire/batch.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { FakeDisk } from "../support/fake-log.ts";
 import { cases, slowTest } from "../support/suite.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { type Context } from "../support/workflows.ts";
 import { commandsOf, Harness } from "./harness.ts";
 

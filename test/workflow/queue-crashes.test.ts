@@ -7,8 +7,8 @@ import { defineWorkflow } from "../../src/api/definition.ts";
 import { defineQueue } from "../../src/api/queue.ts";
 import { RuntimeClosedError } from "../../src/errors/index.ts";
 import { type Command, decodeCommand } from "../../src/model/commands/command.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { FakeDisk } from "../support/fake-log.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { commandsOf, Harness, type HarnessOptions } from "./harness.ts";
 
 const queue = defineQueue({ name: "q", concurrency: 1 });

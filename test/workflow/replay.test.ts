@@ -192,9 +192,7 @@ describe("a dropped executor", () => {
       return own;
     });
     const settings = { idleEvictionMs: 1000 };
-    const scheduler = new (
-      await import("../../src/testing/virtual-scheduler.ts")
-    ).VirtualScheduler();
+    const scheduler = new (await import("../support/virtual-scheduler.ts")).VirtualScheduler();
     const node = await Harness.open({
       workflows: [workflow],
       settings,
@@ -239,7 +237,7 @@ describe("a dropped executor", () => {
     ],
   ])("a run that waits for %s is evicted: %s", async (_what, wait, leaves) => {
     const workflow = workflowOf(wait);
-    const { VirtualScheduler } = await import("../../src/testing/virtual-scheduler.ts");
+    const { VirtualScheduler } = await import("../support/virtual-scheduler.ts");
     const scheduler = new VirtualScheduler();
     const node = await Harness.open({
       workflows: [workflow],

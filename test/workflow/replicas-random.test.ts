@@ -7,13 +7,13 @@
  */
 import { expect, test } from "vitest";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { type CalmLog, makeCalmLog } from "../machine/support/calm-log.ts";
 import { allRows, shownRuns } from "../machine/support/shown.ts";
 import { randomFor, type SimRandom } from "../simulation/core/random.ts";
 import { seeds } from "../storage/support.ts";
 import { finish } from "../support/log-node.ts";
 import { cases } from "../support/suite.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { StoreReplica } from "./store-replica.ts";
 
 const SEED = Number(process.env["SEED"] ?? 1);

@@ -4,8 +4,8 @@
  */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { FakeDisk } from "../support/fake-log.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { Harness } from "./harness.ts";
 
 /** How often each step's function was called, over all processes. */

@@ -7,9 +7,9 @@ import type { StepContext, StepOptions } from "../../src/api/context.ts";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
 import { InvalidArgumentError } from "../../src/errors/index.ts";
 import { matchesError } from "../../src/model/failure.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { MAXIMUM_INTERRUPTIONS } from "../../src/workflow/attempt/step-retries.ts";
 import { deferred } from "../support/promises.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import {
   commandsOf,
   Harness,

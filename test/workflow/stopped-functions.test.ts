@@ -4,7 +4,7 @@
  */
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { commandsOf, Harness } from "./harness.ts";
 
 const HOUR_MS = 3_600_000;

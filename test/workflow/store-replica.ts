@@ -13,11 +13,11 @@ import { Overlay } from "../../src/storage/group/overlay.ts";
 import type { GroupStore } from "../../src/storage/group/store.ts";
 import type { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
-import type { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { ApplyLoop, loadState, type StateListener } from "../../src/workflow/apply/apply-loop.ts";
 import { Proposals } from "../../src/workflow/leader/proposals.ts";
 import { install, sweep } from "../storage/snapshots.ts";
 import { ALONE, IDENTITY, part } from "../storage/values.ts";
+import type { VirtualScheduler } from "../support/virtual-scheduler.ts";
 
 /** As `install` writes it. */
 const TERM = 5;

@@ -2,8 +2,8 @@
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { StreamOptions, StreamPart, StreamWriter } from "../../src/api/streams.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { FakeDisk } from "../support/fake-log.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { commandsOf, Harness, recordingLogger } from "./harness.ts";
 
 interface Readable {

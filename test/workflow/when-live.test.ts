@@ -1,8 +1,8 @@
 // Goal: a `ctx.whenLive` callback runs once, however often the function is replayed.
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { FakeDisk } from "../support/fake-log.ts";
+import { VirtualScheduler } from "../support/virtual-scheduler.ts";
 import { Harness, type LogLine, recordingLogger } from "./harness.ts";
 
 test("a whenLive callback is called once, regardless of replays", async () => {

@@ -7,8 +7,8 @@ import { beforeEach, expect, test } from "vitest";
 import { Discoveries } from "../../../src/cluster/discovery/discoveries.ts";
 import { MdnsDiscovery } from "../../../src/cluster/discovery/mdns.ts";
 import { movedAddress } from "../../../src/cluster/discovery/own-address.ts";
-import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { type LogLine, recordingLogger } from "../../support/recording-logger.ts";
+import { VirtualScheduler } from "../../support/virtual-scheduler.ts";
 
 const TYPE = "_raftwork._tcp.local";
 const MINUTE_MS = 60_000;

@@ -1,6 +1,6 @@
 /** State shared by all parts of one simulated run: its plan, time, network, trace, committed log, and the first violation. */
 import { MemoryNetwork } from "../../../src/testing/memory-network.ts";
-import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
+import { VirtualScheduler } from "../../support/virtual-scheduler.ts";
 import { Violation } from "../core/violation.ts";
 import { Oracle } from "./oracle.ts";
 import type { HostPlan } from "./plan.ts";

@@ -1,7 +1,7 @@
 /** Goal: changes are saved when there are enough, after the delay, or on request, and never twice. */
 import { describe, expect, test } from "vitest";
-import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { SavePace } from "../../../src/workflow/apply/apply-loop.ts";
+import { VirtualScheduler } from "../../support/virtual-scheduler.ts";
 
 const MIB = 1024 * 1024;
 

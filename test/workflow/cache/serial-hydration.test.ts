@@ -1,9 +1,9 @@
 /** Goal: runs are hydrated one at a time, and none waits for itself. Method: the test controls slots and immediates. */
 import { expect, test } from "vitest";
 import type { ActiveRun } from "../../../src/machine/effects.ts";
-import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { CrashLoopRecovery } from "../../../src/workflow/cache/cached-runs.ts";
 import { RunSlot } from "../../../src/workflow/leader/run-slot.ts";
+import { VirtualScheduler } from "../../support/virtual-scheduler.ts";
 
 test("a run that is replayed before it has settled continues; the others follow it, suspect runs last", async () => {
   const scheduler = new VirtualScheduler();

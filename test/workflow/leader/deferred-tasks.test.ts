@@ -3,13 +3,13 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import type { ActiveRun } from "../../../src/machine/effects.ts";
-import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { Proposals } from "../../../src/workflow/leader/proposals.ts";
 import { RunSlot } from "../../../src/workflow/leader/run-slot.ts";
 import { StepGate } from "../../../src/workflow/leader/step-gate.ts";
 import type { Task } from "../../../src/workflow/leader/task.ts";
 import type { Workers } from "../../../src/workflow/leader/workers.ts";
 import { FakeDisk, FakeLog } from "../../support/fake-log.ts";
+import { VirtualScheduler } from "../../support/virtual-scheduler.ts";
 import { Harness } from "../harness.ts";
 
 /** One group's held steps. The test runs their turns manually. */

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import { OverloadedError } from "../../../src/errors/index.ts";
-import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
+import { VirtualScheduler } from "../../support/virtual-scheduler.ts";
 import { Harness, type LogLine, recordingLogger } from "../harness.ts";
 
 function warnings(lines: readonly LogLine[]): [string, Record<string, unknown>][] {

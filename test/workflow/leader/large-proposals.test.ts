@@ -3,10 +3,10 @@ import { expect, test } from "vitest";
 import { APPLIED } from "../../../src/machine/batch-changes.ts";
 import { decodeCommand, encodeCommand } from "../../../src/model/commands/command.ts";
 import type { ProposalSource } from "../../../src/model/state/replicated-log.ts";
-import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { LARGE_BYTES } from "../../../src/workflow/leader/large-proposals.ts";
 import { type ProposalOutcome, Proposals } from "../../../src/workflow/leader/proposals.ts";
 import { FakeDisk, FakeLog } from "../../support/fake-log.ts";
+import { VirtualScheduler } from "../../support/virtual-scheduler.ts";
 
 /** The log has room for one large command, and calls are refused from six. */
 function setUp() {

@@ -4,12 +4,12 @@ import type { StepOptions } from "../../../src/api/context.ts";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import { defineQueue } from "../../../src/index.ts";
 import { Replica } from "../../../src/replica/replica.ts";
-import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { Hydration } from "../../../src/workflow/cache/cached-runs.ts";
 import { DeferredTasks } from "../../../src/workflow/leader/deferred-tasks.ts";
 import { DueTimers } from "../../../src/workflow/leader/timers.ts";
 import { AssignedSteps } from "../../../src/workflow/worker/assigned-steps.ts";
 import { StepsWorld } from "../../cluster/steps-world.ts";
+import { VirtualScheduler } from "../../support/virtual-scheduler.ts";
 import { Harness, type HarnessOptions, recordingLogger } from "../harness.ts";
 
 afterEach(() => {

@@ -1,9 +1,9 @@
 /** Goal: the owner of a proposal gets its outcome, even if the log has closed and reports nothing more. */
 import { expect, test } from "vitest";
 import { encodeCommand } from "../../../src/model/commands/command.ts";
-import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { type ProposalOutcome, Proposals } from "../../../src/workflow/leader/proposals.ts";
 import { FakeDisk, FakeLog } from "../../support/fake-log.ts";
+import { VirtualScheduler } from "../../support/virtual-scheduler.ts";
 
 function setUp(): { log: FakeLog; proposals: Proposals; propose: () => ProposalOutcome[] } {
   const scheduler = new VirtualScheduler();

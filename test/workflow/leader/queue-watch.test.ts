@@ -8,8 +8,8 @@ import {
   type WorkflowContext,
 } from "../../../src/index.ts";
 import { TestRuntime } from "../../../src/testing/index.ts";
-import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { NodeCluster } from "../../support/cluster.ts";
+import { VirtualScheduler } from "../../support/virtual-scheduler.ts";
 import { Harness, type HarnessOptions, recordingLogger } from "../harness.ts";
 
 const MINUTE_MS = 60_000;

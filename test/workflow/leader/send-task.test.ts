@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { SendTask } from "../../../src/workflow/leader/proposal-tasks.ts";
 import type { TaskOptions } from "../../../src/workflow/leader/task.ts";
+import { VirtualScheduler } from "../../support/virtual-scheduler.ts";
 
 test("a start that waits for a run to end retries with backoff, and leaves no timer behind", async () => {
   const scheduler = new VirtualScheduler();

@@ -1,10 +1,10 @@
 /** Goal: the periodic check reaches exactly the attempts in flight, in whatever order they start and end. */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { silentLogger } from "../../../src/util/logger.ts";
 import { SlowSteps } from "../../../src/workflow/leader/slow-steps.ts";
 import type { Task } from "../../../src/workflow/leader/task.ts";
+import { VirtualScheduler } from "../../support/virtual-scheduler.ts";
 
 const SEED = 35;
 const TASKS = 6;

@@ -3,9 +3,9 @@ import { expect, test } from "vitest";
 import type { StepOptions } from "../../../src/api/context.ts";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import { defineQueue, RetryAfter } from "../../../src/index.ts";
-import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { MAXIMUM_INTERRUPTIONS } from "../../../src/workflow/attempt/step-retries.ts";
 import { FakeDisk } from "../../support/fake-log.ts";
+import { VirtualScheduler } from "../../support/virtual-scheduler.ts";
 import { commandsOf, Harness, type HarnessOptions } from "../harness.ts";
 
 /** A node on which each run has one step, named after the run, that lasts until the test ends it. */

@@ -1,5 +1,5 @@
 /**
- * VirtualScheduler is a Scheduler on virtual time, for tests, test runtimes and simulators. Its
+ * VirtualScheduler is a Scheduler on virtual time, for tests and simulators. Its
  * time moves only when nothing else can happen.
  *
  * The process's own microtasks run between two callbacks, as between two macrotasks of Node.
