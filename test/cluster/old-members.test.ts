@@ -4,7 +4,7 @@
  */
 import { expect, test } from "vitest";
 import { defineQueue, defineWorkflow } from "../../src/index.ts";
-import { rulesAt } from "../../src/model/base/replay-rules.ts";
+import { REPLAY_RULES, rulesAt } from "../../src/model/base/replay-rules.ts";
 import {
   COMMAND_LEVEL,
   COMMAND_LEVELS,
@@ -12,6 +12,7 @@ import {
 } from "../../src/model/commands/command-levels.ts";
 import { parseRecording } from "../../src/model/recorded-history.ts";
 import { recordHistory } from "../../src/testing/index.ts";
+import { range } from "../support/suite.ts";
 import { openCluster } from "./open.ts";
 
 const plain = defineWorkflow({ name: "plain", version: 1 }, async () => "done");
@@ -68,9 +69,14 @@ test("beside members of level 3, a run signals its child, and keeps its slot in 
   expect(await at.wait(at.node("n1").runWorkflow(first))).toBe("sent");
 });
 
+/** The highest level that lacks the newest rules. The level below this version's may have them. */
+const OLDER_RULES = Math.max(
+  ...range(COMMAND_LEVEL, 1).filter((level) => rulesAt(level) < REPLAY_RULES),
+);
+
 test.each([
-  { known: COMMAND_LEVEL - 1, assumed: Infinity },
-  { known: COMMAND_LEVEL - 1, assumed: 1 },
+  { known: OLDER_RULES, assumed: Infinity },
+  { known: OLDER_RULES, assumed: 1 },
   { known: COMMAND_LEVEL, assumed: 1 },
 ])(
   "a run that a node starts while it joins has the rules of level $known, although the node assumed $assumed",
