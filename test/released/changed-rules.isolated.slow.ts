@@ -18,7 +18,7 @@ vi.mock("../../src/model/base/replay-rules.ts", async (importOriginal) => {
 });
 
 /** By version of the rules. */
-const COMMITS = ["2742880", "eb20337d", "19fd193e", "89263839", "8cdeda75"];
+const COMMITS = ["2742880", "eb20337d", "19fd193e", "89263839", "8cdeda75", "208ca5eb"];
 
 /**
  * The rules that act in the replay of a workflow or a graph; docs/internals/releases.md lists the others. Each has the seed of a program that
@@ -51,6 +51,11 @@ const SEEDS: Partial<Record<keyof ReplayRules, readonly [number | null, number |
   keepsRetriedWork: [4066, 4066],
   // The history of a fork that this rule has blocked does not replay.
   checksMovedCalls: [4016, null],
+  // A history of 8cdeda75 does not mark the signals that its run has inherited.
+  reportsAllLosses: [null, 6026],
+  dropsFailedUpdates: [6025, 6025],
+  sharesVariableReads: [6001, 6001],
+  bindsMethods: [6034, 6034],
 };
 
 const PROGRAMS = COMMITS.map((commit) =>

@@ -9,7 +9,14 @@ import { programsOf, RECORDINGS, replayed, withoutCuts } from "./histories/corpu
 
 /** Programs per test. The quick suite runs the first test of one small recording for each version of the rules. */
 const BATCH = IS_SLOW ? 50 : 15;
-const QUICK = ["2742880-1", "eb20337d-1001", "19fd193e-1001", "89263839-2001", "8cdeda75-5001"];
+const QUICK = [
+  "2742880-1",
+  "eb20337d-1001",
+  "19fd193e-1001",
+  "89263839-2001",
+  "8cdeda75-5001",
+  "208ca5eb-6001",
+];
 /** Outside the full suite, the histories of one program in so many are also cut off. */
 const CUT_EVERY = IS_FULL ? 1 : 25;
 

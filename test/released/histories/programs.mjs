@@ -356,10 +356,155 @@ function level6Program() {
   return weighted([3, withParkedSteps], [2, withAppends], [1, withKeyedSteps]);
 }
 
+/** Enough rows or items with a date for a lazy copy. */
+const MANY = 260;
+
+const shape = () =>
+  oneOf("dated", "dated", "dated", "dated", "nested", "date", "map", "bytes", "absent", "plain");
+
+/** Returns the names of some probes of variables.mjs. A change in place is followed by those that may show it. */
+function probes() {
+  const compare = () =>
+    oneOf(
+      "inTurn",
+      "together",
+      "sameRead",
+      "heldBoth",
+      "heldAndNew",
+      "takenAndHeld",
+      "takenAndNew",
+      "indexOf",
+    );
+  const change = () =>
+    oneOf(
+      "changeFirst",
+      "changeLast",
+      "changeOlder",
+      "changeTaken",
+      "changeNew",
+      "changeFirstTaken",
+      "changeAroundRead",
+    );
+  const probe = () =>
+    weighted(
+      [8, compare],
+      [4, () => oneOf("hold", "hold", "hold take", "take")],
+      [4, () => `${change()} ${oneOf("show", "showNew show", `${compare()} show showNew`)}`],
+      [1, change],
+      [2, () => oneOf("many", "many", "most", "frozen")],
+    );
+  return [oneOf([], "hold", "hold take"), list(1, 4, probe)].flat().join(" ");
+}
+
+/** Has the probes of a large variable start with enough reads to get lazy copies. A `set` would make it small. */
+function readLazily(reads) {
+  for (const part of flatten(reads)) {
+    for (const key of ["before", "pending", "after", "probes"])
+      if (key in part) part[key] = `many ${part[key]} ${oneOf("frozen", "inTurn", "together")}`;
+    if (part.how === "set") part.how = "setHeld";
+  }
+}
+
+/** A variable is assigned and appended to, also in parallel, while the function compares its reads and changes them in place. */
+function withReads() {
+  const isRecord = maybe(15, true);
+  const assignments = ["set", "setHeld", "update"];
+  const appends = ["append", "append", "append", "append", "append", "appendHeld", "appendRefused"];
+  const change = () => {
+    const how = oneOf(...assignments, ...(isRecord ? [] : appends));
+    const probing = { before: probes(), pending: probes(), after: probes() };
+    const one = { type: "changeRead", how, shape: shape(), items: oneOf(1, 1, 2), ...probing };
+    return how === "appendRefused" ? caught(one) : one;
+  };
+  const probe = () => ({ type: "probe", probes: probes() });
+  const condition = () =>
+    caught({ type: "readCondition", compares: oneOf("value", "item", "part"), timeoutMs: 120 });
+  const inner = () =>
+    weighted(
+      [8, change],
+      [3, probe],
+      [2, () => ({ type: "all", body: list(2, 3, change) })],
+      [2, () => ({ type: "all", body: [condition(), change(), condition()] })],
+      [1, step],
+    );
+  const items = weighted([7, () => below(3)], [1, () => MANY]);
+  const body = [...list(3, 6, inner), probe()];
+  const reads = { type: "reads", shape: shape(), items, isRecord, body };
+  if (items === MANY) readLazily(reads);
+  const provoking = list(0, 1, () => ({ type: oneOf("crash", "cancel"), ...when() }));
+  return { root: { type: "workflow", body: [reads] }, actions: [...provoking, { type: "fork" }] };
+}
+
+/** A graph fans out over its rows. Its state may be large enough for lazy copies, too large to end with, or continue as new. */
+function withRows() {
+  const isLimitLow = maybe(25, true);
+  const root = {
+    type: "graph",
+    rows: isLimitLow ? 3 : oneOf(3, MANY, MANY),
+    shape: shape(),
+    executions: oneOf(3, 10, 10),
+    result: oneOf("update", "update", "globalState", "rows"),
+    changesState: maybe(40, true),
+    concurrency: maybe(50, 1, 3),
+    long: maybe(15, true),
+    isLimitLow,
+    ms: oneOf(10, 100),
+    fails: maybe(25, "untilFork", "always"),
+    // Otherwise the history does not say that the state was too large, and a replay has the default limit.
+    undo: maybe(isLimitLow ? 100 : 50, "compensate"),
+  };
+  // Each execution would store all rows.
+  if (root.rows === MANY && root.result === "rows") root.executions = 3;
+  const provoking = list(0, 1, () => ({ type: oneOf("crash", "cancel", "terminate"), ...when() }));
+  return { root, actions: [...provoking, { type: "fork", cancelled: maybe(30, true) }] };
+}
+
+/** Signals wait in a run until it continues as new, and more arrive in the next one. */
+function withBacklog() {
+  const options = { pilesUp: maybe(40, true), savesHistory: maybe(30, true), long: true };
+  const root = {
+    type: "workflow",
+    continues: true,
+    body: [caught({ type: "backlog", ...options })],
+  };
+  const jobs = (...times) => ({ type: "job", afterMs: 60, times: oneOf(...times) });
+  return { root, actions: [jobs(100, 150), ...list(0, 2, () => jobs(20, 60))] };
+}
+
+/** A run is cancelled before it has a handler for the update of its start, and is forked. */
+function updateWithoutHandler() {
+  const provoking = [{ type: "cancel", afterMs: 30 }, { type: "fork" }, act("withdraw")];
+  return { ...startingWith(step(), provoking, { computesForMs: 200 }), startsWithUpdate: true };
+}
+
+/** A saga is terminated or times out, or has a result that cannot be stored. A fork finishes or undoes it. */
+function cutOffSaga() {
+  const undone = () => step({ undo: "compensate", undoMs: 20 });
+  const second = weighted([3, undone], [1, () => ({ type: "unstorable", parks: maybe(40, true) })]);
+  const saga = { type: "saga", body: [undone(), second, block(1, true), sleep(500)] };
+  const runTimeoutMs = maybe(25, 150, 600);
+  const fork = { type: "fork", cancelled: maybe(70, true) };
+  const provoking = runTimeoutMs ? [fork] : [act("terminate"), fork];
+  return { ...startingWith(saga, provoking), runTimeoutMs };
+}
+
+/** Programs for the places where replay rules 5 differ from rules 4, and for the calls that came with command level 7. */
+function rules5Program() {
+  const method = () => oneOf("step", "sleep", "scope", "now");
+  return weighted(
+    [24, withReads],
+    [6, withRows],
+    [2, withBacklog],
+    [2, () => startingWith(caught({ type: "destructure", method: method() }, [step()]), [])],
+    [2, updateWithoutHandler],
+    [4, cutOffSaga],
+  );
+}
+
 /**
  * Returns the program of a seed. Each part of its root has a unique `name`. From seed 1001 on, a workflow starts with a rare situation; from
  * 2001 on, programs are about replay rules 3; from 3001 on, they are graphs of registered nodes; from 4001 on, they are about replay
- * rules 4; from 5001 on, they have parked steps, appends and keyed steps.
+ * rules 4; from 5001 on, they have parked steps, appends and keyed steps; from 6001 on, they are about replay rules 5.
  */
 export function programOf(seed) {
   state = Math.imul(seed, 0x9e3779b1);
@@ -370,6 +515,7 @@ export function programOf(seed) {
     registeredProgram,
     rules4Program,
     level6Program,
+    rules5Program,
   ];
   const program = draw[Math.floor((seed - 1) / 1000)](seed);
   for (const [at, part] of flatten(program.root).entries()) part.name = `${part.type}${at}`;

@@ -113,7 +113,7 @@ class Driver {
     if (afterMs) await this.#runtime.sleep(afterMs);
   }
 
-  async #act({ type, times = 1, downMs: downtime, resumes, children }) {
+  async #act({ type, times = 1, downMs: downtime, resumes, children, cancelled }) {
     const root = this.#root;
     if (["cancel", "terminate", "pause", "resume"].includes(type)) await root[type]();
     else if (type === "crash") await this.#runtime.restart(downtime && { downtime });
@@ -122,7 +122,8 @@ class Driver {
     } else if (type === "fork") {
       if (["completed", "running"].includes((await root.describe()).status)) return;
       this.#world.hasForked = true;
-      await root.fork(resumes && { children: "resume" }).catch(unless("ForkRefusedError"));
+      const options = cancelled ? { cancelled } : resumes && { children: "resume" };
+      await root.fork(options).catch(unless("ForkRefusedError"));
     } else if (type === "retryNode" || type === "discardNode") {
       const { status, deadLetters } = await this.#runtime.graph.getRun("main").getStatus();
       // The run may end meanwhile.
@@ -175,6 +176,7 @@ const LACKING = {
   eb20337d: { options: ["exclusive", "resumes"] },
   "19fd193e": { options: ["continuesLate", "afterFailure"], types: { isPatched: "patch" } },
   89263839: { options: ["isLimitLow", "children"] },
+  "8cdeda75": { options: ["cancelled"] },
 };
 
 function supported(program) {
@@ -188,6 +190,8 @@ function supported(program) {
   });
 }
 
+// Stack traces would put the paths of this machine into the recording.
+Error.stackTraceLimit = 0;
 const recording = [];
 for (let seed = Number(first); seed < Number(first) + Number(count); seed += 1) {
   const program = supported(programOf(seed));

@@ -4,6 +4,7 @@
  * Invariant: this is deployed code with recorded histories. A block makes the same calls, notes and awaits for good; a new behaviour needs
  * a new block or option.
  */
+import { Reads, rowsGraph } from "./variables.mjs";
 
 /** The history limit of a program with a long graph. A graph continues as new at half of it. */
 export const HISTORY_EVENTS_MAX = 300;
@@ -42,11 +43,12 @@ export class Workflows {
   }
 
   /** The definition and the input with which a workflow, a child or a graph is started. */
-  startOf({ type, name, next, long }) {
+  startOf({ type, name, next, long, rows }) {
     const definition = this.definitions.get(name);
     if (type !== "graph") return [definition, { round: 1 }];
     const filler = long ? [{ nodeName: "filler", config: HISTORY_EVENTS_MAX / 2 - 3 }] : [];
     const initialNodes = [...nextNodes(next), ...filler];
+    if (rows) initialNodes.unshift({ nodeName: "split" });
     return [definition, { initialState: { order: [], shared: {} }, initialNodes }];
   }
 
@@ -61,7 +63,8 @@ export class Workflows {
 
   #define(part) {
     if (part.registered) return;
-    if (part.type === "graph") this.definitions.set(part.name, this.#graph(part));
+    if (part.rows) this.definitions.set(part.name, this.#rowsGraph(part));
+    else if (part.type === "graph") this.definitions.set(part.name, this.#graph(part));
     if (part.type === "workflow" || part.type === "child") {
       const options = { name: part.name, version: 1, ...(part.queued && { queue: this.#queue }) };
       // oxlint-disable-next-line typescript/return-await -- the histories were recorded with it
@@ -82,6 +85,7 @@ export class Workflows {
     const balance = await ctx.replicatedVar("balance", 100);
     // Handlers add to the result, also after the function has returned.
     const frame = { ctx, path: ctx.workflowId, balance, inbox: { handled: [] } };
+    if (part.computesForMs) await this.#compute(part, frame);
     if (part.handlersAfterMs) await ctx.sleep(part.handlersAfterMs);
     if (part.type === "workflow") this.#handle(part, frame);
     await this.#sequence(part.body, { ...frame, path: `${frame.path}/${round}` });
@@ -92,6 +96,11 @@ export class Workflows {
     // Shows which signals are still buffered.
     for (const name of ["yes", "no", "note"]) this.#listen(name, frame);
     return { balance: balance.value, handled: frame.inbox.handled };
+  }
+
+  /** Declares a variable whose first value takes time, so that an update of the start waits for its handler. */
+  #compute({ name, computesForMs: ms }, { ctx, path }) {
+    return ctx.replicatedVar(name, (step) => this.#world.perform({ name, ms }, path, step));
   }
 
   #handle({ exclusive, hasNoUpdates, onDeposit, onWithdraw }, frame) {
@@ -220,7 +229,28 @@ export class Workflows {
         return ctx.runChild(...this.startOf(block), options);
       }
       default:
-        throw new Error(`unknown block ${type}`);
+        return this.#callOfRules5(block, frame);
+    }
+  }
+
+  #callOfRules5(block, frame) {
+    switch (block.type) {
+      case "reads":
+        return this.#reads(block, frame);
+      case "changeRead":
+        return this.#changeRead(block, frame);
+      case "probe":
+        return this.#probe(block, frame);
+      case "readCondition":
+        return frame.reads.condition(frame.ctx, block);
+      case "destructure":
+        return this.#destructure(block, frame);
+      case "backlog":
+        return this.#backlog(block, frame);
+      case "unstorable":
+        return this.#unstorable(block, frame);
+      default:
+        throw new Error(`unknown block ${block.type}`);
     }
   }
 
@@ -273,6 +303,63 @@ export class Workflows {
     this.#note(frame, JSON.stringify(list.value));
     await changed;
     return list.value;
+  }
+
+  /** Declares a variable whose reads the blocks inside compare. */
+  async #reads(block, frame) {
+    const reads = await Reads.open(frame.ctx, block);
+    await this.#sequence(block.body, { ...frame, reads });
+    return reads.probe("show showNew");
+  }
+
+  /** Probes the variable before an assignment, while that is pending, and after its commit or refusal. */
+  async #changeRead(block, frame) {
+    const { reads } = frame;
+    this.#note(frame, reads.probe(block.before));
+    const changed = reads.change(block);
+    this.#note(frame, reads.probe(block.pending));
+    try {
+      await changed;
+    } finally {
+      this.#note(frame, reads.probe(block.after));
+    }
+  }
+
+  /** Stores what it has seen, so that the history replays only if the run saw the same when it was recorded. */
+  async #probe({ name, probes }, { ctx, reads }) {
+    return (await ctx.replicatedVar(name, reads.probe(probes))).value;
+  }
+
+  /** Calls a method without its context. */
+  async #destructure(block, { ctx, path }) {
+    const { step, sleep, scope, now } = ctx;
+    const perform = (stepContext) => this.#world.perform(block, path, stepContext);
+    return {
+      step: () => step(block.name, perform, this.#stepOptions(block)),
+      sleep: () => sleep(50),
+      scope: () => scope(block.name, (scoped) => scoped.sleep(50)),
+      now: () => now(),
+    }[block.method]();
+  }
+
+  /** Takes signals until the run should continue as new, or first lets them pile up until then. Returns their number. */
+  async #backlog({ name, pilesUp, savesHistory }, { ctx }) {
+    const saved = ctx.history;
+    const isSuggested = () => (savesHistory ? saved : ctx.history).continueAsNewSuggested;
+    const taken = await ctx.replicatedVar(name, 0);
+    await (pilesUp ? ctx.condition(isSuggested, { timeout: 1000 }) : ctx.sleep(100));
+    do {
+      await ctx.waitForSignal("job", { timeout: 100 });
+      await taken.set(taken.value + 1);
+    } while (!isSuggested() && taken.value < HISTORY_EVENTS_MAX / 3);
+    return taken.value;
+  }
+
+  /** A step of a saga that has had its effect, but whose result cannot be stored. */
+  #unstorable(block, { ctx, path }) {
+    const compensate = (_result, step) => this.#world.undo(block, path, step);
+    const perform = (step) => this.#world.perform(block, path, step).then(() => () => {});
+    return ctx.step(block.name, perform, { ...this.#stepOptions(block), compensate });
   }
 
   /** With `isLimitLow`, the input is too large only for the node that recorded the history. */
@@ -365,6 +452,20 @@ export class Workflows {
     const reducers = { order, refused };
     const options = { name, version: 1, ...(deadLetters && { onNodeFailure: "deadLetter" }) };
     return this.#raftwork.defineGraph({ ...options, concurrency, reducers, nodes });
+  }
+
+  #rowsGraph(part) {
+    const { name, concurrency, executions } = part;
+    // Only the last row may fail.
+    const workOf = (at) => (at === executions - 1 ? part : { name, ms: part.ms });
+    const { nodes, ...rest } = rowsGraph(part, {
+      note: (text) => this.notes.push(text),
+      perform: (at, step) => this.#world.perform(workOf(at), at, step),
+      undo: (step) => this.#world.undo(part, "", step),
+      padding: LARGE,
+    });
+    const options = { name, version: 1, concurrency, ...rest };
+    return this.#raftwork.defineGraph({ ...options, nodes: { ...nodes, filler } });
   }
 
   #nodes(nodes = []) {
