@@ -33,6 +33,7 @@ const REFUSALS: Readonly<Record<string, { uncompressed: string; compressed: stri
   "19fd193e": { uncompressed: "ERR_ENCRYPTION_KEY", compressed: "ERR_STORAGE_CORRUPTED" },
   "89263839": { uncompressed: "ERR_ENCRYPTION_KEY", compressed: "ERR_ENCRYPTION_KEY" },
   "8cdeda75": { uncompressed: "ERR_ENCRYPTION_KEY", compressed: "ERR_ENCRYPTION_KEY" },
+  "208ca5eb": { uncompressed: "ERR_ENCRYPTION_KEY", compressed: "ERR_ENCRYPTION_KEY" },
 };
 
 /** Runs a process to its end. Returns its signal or exit code, and its lines. */
@@ -83,7 +84,7 @@ describe.each(inThisSuite(RELEASES))("%s", (commit) => {
 });
 
 /** The database of 39a055e stays uncompressed, as that of a member during an upgrade does. Those from 89263839 on are compressed from the start. */
-const REWRITES = inThisSuite(["39a055e", "89263839", "8cdeda75"]);
+const REWRITES = inThisSuite(["39a055e", "89263839", "8cdeda75", "208ca5eb"]);
 
 test.each(REWRITES)(
   "kills while a directory of %s is encrypted and its key is rotated lose nothing",

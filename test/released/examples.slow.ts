@@ -82,18 +82,30 @@ const FIFTH_EXAMPLES: readonly Example[] = [
   { name: "36-stalled-work", prints: "waits for: label\nwith the label: done" },
 ];
 
+const SIXTH_EXAMPLES: readonly Example[] = [
+  ...FIFTH_EXAMPLES,
+  { name: "37-deployments", prints: "the report since 2030-01-31 came in attempt 14" },
+  { name: "38-safe-logs", prints: "declined: insufficient funds" },
+  { name: "39-parked-steps", prints: "the payroll needs attention: parked" },
+  { name: "40-customer-limits", prints: "books: 12 translated, at most 2 at a time" },
+];
+
 const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   "2742880": FIRST_EXAMPLES,
   "39a055e": SECOND_EXAMPLES,
   eb20337d: THIRD_EXAMPLES,
   "19fd193e": FOURTH_EXAMPLES,
   "89263839": FIFTH_EXAMPLES,
-  "8cdeda75": [
-    ...FIFTH_EXAMPLES,
-    { name: "37-deployments", prints: "the report since 2030-01-31 came in attempt 14" },
-    { name: "38-safe-logs", prints: "declined: insufficient funds" },
-    { name: "39-parked-steps", prints: "the payroll needs attention: parked" },
-    { name: "40-customer-limits", prints: "books: 12 translated, at most 2 at a time" },
+  "8cdeda75": SIXTH_EXAMPLES,
+  "208ca5eb": [
+    ...SIXTH_EXAMPLES,
+    { name: "41-offline-backup", prints: "Nothing was left out.\nshipped the teapot" },
+    { name: "42-closing-leader", prints: "The payment completed on old.", isLong: true },
+    { name: "43-repeated-signals", prints: "Booked 50.\nAnother repeat starts a run: false." },
+    { name: "44-inbox", prints: "shipped the lamp", isLong: true, needsPostgres: true },
+    { name: "45-many-rows", prints: "Sent 4000 invoices.", isLong: true },
+    { name: "46-ended-runs", prints: "shipped the chair", isLong: true, needsPostgres: true },
+    { name: "47-warnings", prints: "version 2: the order is paid" },
   ],
 };
 
@@ -126,8 +138,9 @@ describe.each(inThisSuite(RELEASES))("the examples of %s", (commit) => {
   const examples = EXAMPLES[commit] ?? [];
   const project = suiteDirectory();
   let diagnostics = "";
-  // The default options apply, as for a user: the test suite's own setting is removed.
-  const env = { ...process.env, RAFTWORK_RAFT_HOST: undefined };
+  // The default options apply, as for a user: the test suite's own settings are removed. The command would refuse them.
+  const own = { RAFTWORK_RAFT_HOST: undefined, RAFTWORK_SLOW: undefined, RAFTWORK_FULL: undefined };
+  const env = { ...process.env, ...own };
   const node = (args: string[], more: object = {}): Promise<{ stdout: string; stderr: string }> =>
     promisify(execFile)(process.execPath, args, {
       cwd: project,

@@ -48,7 +48,7 @@ const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) =>
   }),
 );
 
-const COMMITS = inThisSuite(["eb20337d", "19fd193e", "89263839", "8cdeda75"]);
+const COMMITS = inThisSuite(["eb20337d", "19fd193e", "89263839", "8cdeda75", "208ca5eb"]);
 
 async function entryOf(commit: string, file: string): Promise<string> {
   return pathToFileURL(join(await buildRelease(commit), file)).href;

@@ -185,6 +185,16 @@ const diary = defineWorkflow({ name: "diary", version: 1 }, async (ctx) => {
   }
 });
 
+/** Changes each appended date in place. From 208ca5eb on, no later read shows that. */
+const auction = defineWorkflow({ name: "auction", version: 1 }, async (ctx) => {
+  const bids = await ctx.replicatedVar("bids", []);
+  ctx.onQuery("times", () => bids.value.map(({ at }) => at.getTime()));
+  for (;;) {
+    await bids.append({ at: new Date(await ctx.waitForSignal("bid")) });
+    bids.value.at(-1).at.setTime(0);
+  }
+});
+
 /** Ends as soon as it has charged. */
 const checkout = defineWorkflow({ name: "checkout", version: 1 }, async (ctx) => {
   const charged = ctx.step("charge", effect(ctx, "charge"));
@@ -244,6 +254,7 @@ const opened = WorkflowRuntime.open({
     invoice,
     metered,
     diary,
+    auction,
     ...graphs(),
   ],
   logLevel: "warn",
@@ -330,8 +341,8 @@ const CALLS = {
   transferLeadership: (runtime, to) => runtime.cluster.transfer({ to }),
   backup: (runtime, file) => runtime.backup(file),
   restore: (_runtime, file, dataDir) => WorkflowRuntime.restore(file, { dataDir }),
-  fork: async (runtime, workflowId) => {
-    await runtime.getRun(workflowId).fork({ callTimeout: "5m" });
+  fork: async (runtime, workflowId, choices) => {
+    await runtime.getRun(workflowId).fork({ ...choices, callTimeout: "5m" });
   },
   /** Calls a method of a run's handle. */
   run: (runtime, workflowId, method, ...args) => runtime.getRun(workflowId)[method](...args),

@@ -15,7 +15,7 @@ const POLL = { interval: 20, timeout: TIMEOUT_MS };
 /** Returns rows if a node that starts now must read a snapshot, and the current leader wrote that. */
 const HAS_OWN_SNAPSHOT = `select from raftwork.cluster join raftwork.snapshot parts on parts.id = snapshot and parts.term = cluster.term
   where (select min(idx) from raftwork.log) > 1`;
-const COMMITS = inThisSuite(["eb20337d", "19fd193e", "89263839", "8cdeda75"]);
+const COMMITS = inThisSuite(["eb20337d", "19fd193e", "89263839", "8cdeda75", "208ca5eb"]);
 let server: PostgresServer;
 
 beforeAll(async () => {

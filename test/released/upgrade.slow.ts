@@ -338,14 +338,43 @@ async function useKeyedSteps(cluster: MixedCluster, round: number): Promise<void
   }
 }
 
+/** Appends the round as a date. Every node must replay the list without the changes that the function has made in place. */
+async function useAppendedDates(cluster: MixedCluster, round: number): Promise<void> {
+  await cluster.callWithRetry("amber", "start", "auction", "auction");
+  const options = { signalId: `${round}` };
+  await cluster.callWithRetry("amber", "run", "auction", "signal", "bid", round, options);
+  for (const nodeId of NODE_IDS) {
+    const times = () => cluster.callWithRetry(nodeId, "run", "auction", "query", "times");
+    await expect.poll(times, POLL).toEqual(range(round, 1));
+  }
+}
+
+/** Cuts a saga off, which every node must report, and undoes the one of the round before. */
+async function useCutOffSagas(cluster: MixedCluster, round: number): Promise<void> {
+  const [id, earlier] = [`cut-${round}`, `cut-${round - 1}`];
+  await cluster.callWithRetry("amber", "start", "order", id);
+  await addParcels(cluster, [id], 1);
+  await cluster.callWithRetry("amber", "run", id, "terminate");
+  for (const nodeId of NODE_IDS) {
+    const run = () => cluster.callWithRetry<RunDescription>(nodeId, "run", id, "describe");
+    await expect.poll(async () => (await run()).needsLook, POLL).toBe("saga");
+  }
+  if (round === 1) return;
+  await cluster.callWithRetry("birch", "fork", earlier, { cancelled: true });
+  await expect.poll(() => cluster.effectsOf(earlier), POLL).toEqual(["charge", "refund"]);
+}
+
 /** The replay rules that runs get while a node of the release is a member. */
 const RELEASED_RULES: Readonly<Record<string, number>> = {
   "19fd193e": 2,
   "89263839": 3,
   "8cdeda75": 4,
+  "208ca5eb": 5,
 };
 /** Releases without parked steps, appends and keyed steps. */
 const BELOW_LEVEL_6 = ["19fd193e", "89263839"];
+/** Releases that share appended dates between reads, and report no saga that is cut off. */
+const BELOW_LEVEL_7 = [...BELOW_LEVEL_6, "8cdeda75"];
 
 test.each(inThisSuite(Object.keys(RELEASED_RULES)))(
   "a cluster of %s upgrades node by node with entities and a graph in flight, and then has the newest rules and level",
@@ -360,6 +389,7 @@ test.each(inThisSuite(Object.keys(RELEASED_RULES)))(
     await advanceGraph(cluster, parcels);
     const hasLevel6 = !BELOW_LEVEL_6.includes(commit);
     const features = hasLevel6 ? [useParkedSteps, useAppends, useKeyedSteps] : [];
+    if (!BELOW_LEVEL_7.includes(commit)) features.push(useAppendedDates, useCutOffSagas);
     for (const use of features) await use(cluster, parcels);
 
     await cluster.upgrade(async ({ isMixed }) => {
