@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { Machine } from "../../src/machine/machine.ts";
 import { MemoryState } from "../support/memory-state.ts";
 import { IS_SLOW } from "../support/suite.ts";
-import { RELEASES, recorded } from "./releases.ts";
+import { RELEASES, recorded, WITH_DATABASE } from "./releases.ts";
 
 interface Applied {
   readonly results: unknown[];
@@ -24,9 +24,13 @@ const { applyEntry } = (await import(new URL("apply-entry.mjs", import.meta.url)
 
 /** A log has the scenarios of all earlier releases too. The later logs are too long for the quick suite. */
 const COMMITS = IS_SLOW ? RELEASES : ["89263839"];
+const LOGS = [
+  ...COMMITS.map((commit) => ({ commit, name: "log" })),
+  ...WITH_DATABASE.map((commit) => ({ commit, name: "database-log" })),
+];
 
-test.each(COMMITS)("the log of %s gives the results and rows that it gave there", (commit) => {
-  const log = recorded(commit, "log.json.gz") as Entry[];
+test.each(LOGS)("the $name of $commit gives the results and rows that it gave there", (input) => {
+  const log = recorded(input.commit, `${input.name}.json.gz`) as Entry[];
   expect(log.length).toBeGreaterThan(30);
   const state = new MemoryState();
   const machine = new Machine({ group: 0, state });

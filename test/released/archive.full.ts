@@ -1,9 +1,11 @@
 // Goal: the histories that a release has written move to the archive when its last node has gone, and not before. Method: three real
-// processes under load, which are upgraded one by one.
+// processes under load, which are upgraded one by one. A release that has the archive and the inbox shares them with this version.
 import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { Pool } from "pg";
+import { inbox } from "raftwork/postgres";
 import { expect, onTestFinished, test } from "vitest";
 import {
   finish,
@@ -16,8 +18,8 @@ import {
 } from "../postgres/archive-support.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 import { PostgresServer, query } from "../support/postgres.ts";
-import { MixedCluster } from "./mixed-cluster.ts";
-import { buildRelease, root } from "./releases.ts";
+import { MixedCluster, NODE_IDS } from "./mixed-cluster.ts";
+import { buildRelease, root, WITH_DATABASE } from "./releases.ts";
 import { Transfers } from "./transfers.ts";
 
 test("the runs of 8cdeda75 are archived after a rolling deployment, and that release is then refused", async () => {
@@ -47,6 +49,37 @@ test("the runs of 8cdeda75 are archived after a rolling deployment, and that rel
   await expect(cluster.replace("amber", "released")).rejects.toThrow();
   await expect.poll(() => cluster.outputOf("amber"), POLL).toMatch(/newer (version|node)/);
 });
+
+test.each(WITH_DATABASE)(
+  "runs are archived and rows are delivered once in each stage of an upgrade from %s",
+  async (commit) => {
+    const server = await PostgresServer.start({ fsync: "off" });
+    onTestFinished(() => server[Symbol.asyncDispose]());
+    const url = await server.createDatabase();
+    const cluster = await MixedCluster.open(commit, url);
+    const pool = new Pool({ connectionString: url });
+    onTestFinished(() => pool.end());
+    await (await open({ url, archive: true })).close();
+    const jobs = inbox();
+    await jobs.startWorkflow(pool, "account", null, { workflowId: "ada" });
+    const ids: string[] = [];
+    const addRun = async (): Promise<void> => {
+      const workflowId = `run-${ids.length}`;
+      ids.push(workflowId);
+      await jobs.startWorkflow(pool, "account", null, { workflowId });
+      for (const id of [workflowId, "ada"]) await jobs.signal(pool, id, "book", workflowId);
+      await jobs.signal(pool, workflowId, "book", "close");
+      await expect.poll(() => listed(url), POLL).toEqual(ids.map((id) => `${id} completed`));
+      for (const nodeId of NODE_IDS)
+        for (const id of ids)
+          expect(await cluster.callWithRetry(nodeId, "run", id, "waitForCompletion")).toEqual([id]);
+    };
+    await addRun();
+    await cluster.upgrade(addRun);
+    await jobs.signal(pool, "ada", "book", "close");
+    expect(await cluster.callWithRetry("amber", "run", "ada", "waitForCompletion")).toEqual(ids);
+  },
+);
 
 test.each([{ from: "the log" }, { from: "a snapshot", snapshotAfterBytes: 1024 }])(
   "8cdeda75 refuses stubs in $from of a single node that has closed",

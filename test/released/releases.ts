@@ -15,6 +15,9 @@ export const RELEASES: readonly string[] = JSON.parse(
   readFileSync(new URL("releases.json", import.meta.url), "utf8"),
 );
 
+/** The releases that have an inbox and an archive, and so a recorded database. */
+export const WITH_DATABASE: readonly string[] = RELEASES.slice(RELEASES.indexOf("208ca5eb"));
+
 /** Returns the commits that this suite builds: all in the full suite, otherwise only the newest release. */
 export function inThisSuite(commits: readonly string[]): string[] {
   return commits.filter((commit) => IS_FULL || commit === RELEASES.at(-1));
@@ -32,7 +35,7 @@ export async function buildRelease(commit: string): Promise<string> {
   return stdout.trim();
 }
 
-/** Reads a JSON file that record.mjs wrote. */
+/** Reads a JSON file that record.mjs or record-database.mjs wrote. */
 export function recorded(commit: string, name: string): unknown {
   const bytes = readFileSync(new URL(`recorded/${commit}/${name}`, import.meta.url));
   return JSON.parse((name.endsWith(".gz") ? gunzipSync(bytes) : bytes).toString());

@@ -11,7 +11,7 @@ export const RELEASES = JSON.parse(
 const folder = new URL(".", import.meta.url);
 
 /** Ended runs must still be there whenever the test runs. */
-const retention = "36500d";
+export const retention = "36500d";
 
 /** Loads the scenarios of `commit` for the build whose exports are `raftwork` and `durable` (of raftwork/ai). */
 export async function loadScenario(commit, { raftwork, durable }) {
@@ -59,7 +59,7 @@ export async function loadScenario(commit, { raftwork, durable }) {
 }
 
 /** Waits for every run, also those that start meanwhile. Returns each outcome as text, by workflow id and run number. */
-async function outcomes(runtime) {
+export async function outcomes(runtime) {
   const found = new Map();
   for (;;) {
     const { runs } = await runtime.listRuns({}, { limit: 1000 });
