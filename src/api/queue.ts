@@ -117,14 +117,20 @@ export interface StepQueue extends QueueLimits {
   readonly name: string;
 }
 
-/** The step queue with which a graph's run limits its copies of the state. Its steps share this object, so they all see a new limit. */
-export class RunStepQueue implements StepQueue {
-  readonly name: string;
-  concurrency = 1;
+/**
+ * A step queue with which a graph's run limits its copies of the state. Its steps share this object, so they all see a new limit. A step
+ * joins it before each attempt, and only while `isNeeded`, because each queue in which steps wait costs the leader time.
+ */
+export interface RunStepQueue extends StepQueue {
+  concurrency: number;
+  isNeeded: boolean;
+  /** The queue that a step joins instead after it has failed. @defaultValue this one */
+  readonly forRetries?: RunStepQueue;
+}
 
-  constructor(name: string) {
-    this.name = name;
-  }
+/** Returns true for the queue of a single run, false for one that users define. */
+export function isOfRun(queue: StepQueue): queue is RunStepQueue {
+  return "isNeeded" in queue;
 }
 
 /** Validates the queues of a step. @throws {InvalidArgumentError} naming the invalid queue. */
@@ -138,7 +144,6 @@ export function checkStepQueues(
 }
 
 function stepQueue(options: Queue, field: string): StepQueue {
-  if (options instanceof RunStepQueue) return options;
   const { name, limits } = checkQueue(options, field);
   // No spread, which would take more memory for each waiting step.
   const { concurrency, rate, keyConcurrency, keyRate } = limits;

@@ -29,7 +29,7 @@ import {
 import { copyForListener, copyValue, GraphState, isPlain } from "./graph-state.ts";
 import { findMissing, missingNode } from "./missing-nodes.ts";
 import { callsOf, type GraphRunContext, withCalls } from "./node-context.ts";
-import { type NodeLimits, stepOptionsOf } from "./node-options.ts";
+import { setsOwnPace, stepOptionsOf } from "./node-options.ts";
 import {
   type Before,
   type NextItem,
@@ -73,7 +73,6 @@ export class Interpreter {
   readonly #start: GraphRunStart;
   readonly #state: GraphState;
   readonly #copies: StateCopies;
-  readonly #limits: NodeLimits;
   /** The dead letters that were retried, and the items that error edges have added. */
   readonly #afterFailure = new WeakSet<Item>();
   readonly #joins: Joins;
@@ -122,13 +121,8 @@ export class Interpreter {
       rules: this.#support.rules,
       conflicts: renewal?.conflicts,
     });
-    this.#copies = new StateCopies(this.#state, this.#support);
-    this.#limits = {
-      workflowName: ctx.workflowName,
-      graphConcurrency: plan.concurrency,
-      nodeConcurrency: this.#support.nodeConcurrency,
-      copiesQueue: (name) => this.#copies.queueFor(this.#joins.openCount(name), ctx.workflowId),
-    };
+    const run = { workflowId: ctx.workflowId, items: this.#items };
+    this.#copies = new StateCopies(this.#state, this.#support, run);
     this.#size = new SizeWatch(this.#support.payloadBytesMax);
     this.#rewritten = new RewrittenKeys(plan.reducers, this.#support.historyBytesMax);
     this.#joins = new Joins(plan.joins, renewal?.joined);
@@ -545,7 +539,7 @@ export class Interpreter {
     this.#state.apply(nodeName, outcome);
     this.#changes.add({ id, index: this.#support.eventIndex, before, after: this.#state.value });
     if (this.#state.version !== version) {
-      this.#copies.updateLimit();
+      this.#copies.updateLimits();
       this.#support.checkDeferred();
       const err = this.#size.check(this.#state.value, outcome);
       if (err !== null) this.#ctx.logger.warn({ id, err }, TOO_LARGE);
@@ -593,18 +587,29 @@ export class Interpreter {
     }
     this.#recordStart(item);
     const known = this.#plan.registered === null ? node : this.#plan.registered.get(nodeName);
+    const limit = {
+      workflowName: this.#ctx.workflowName,
+      concurrency: this.#support.nodeConcurrency,
+    };
+    const options = known && stepOptionsOf(item.next, known.stepOptions, limit);
+    const isPaced =
+      Math.min(node.concurrency, this.#plan.concurrency) < Infinity || setsOwnPace(options);
+    const runQueue = this.#copies.queueFor(this.#joins.openCount(nodeName), {
+      isPaced,
+      followsFailure: this.#afterFailure.has(item),
+    });
     const outcome = this.#support.step<Outcome>(
       nodeName,
       (step) => this.#attempt(step, item, key, calls),
-      known && stepOptionsOf(item.next, known, this.#limits),
-      node.compensate !== undefined,
+      options,
+      { isUndoable: node.compensate !== undefined, runQueue },
     );
     const key = this.#support.lastKey;
     if (node.compensate !== undefined) this.#stepKeys.set(item, key);
     if (known === undefined) {
       this.#support.defer(() => {
         const late = this.#registered(nodeName);
-        return late === undefined ? null : stepOptionsOf(item.next, late, this.#limits);
+        return late === undefined ? null : stepOptionsOf(item.next, late.stepOptions, limit);
       });
     }
     return outcome;

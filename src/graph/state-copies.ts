@@ -2,13 +2,13 @@
  * Gives each execution of a node its own copy of the state, and limits how many executions of a fan-out hold one at a time.
  *
  * Once the run has spent its budget of ordinary copies, a node that runs often gets a lazy copy of a large state, and so pays only for what
- * it reads. No limit can know what an execution is going to read. So the limit follows the average so far, but only between two bounds that
- * assume that each one reads everything.
+ * it reads. No limit can know what an execution is going to read. So the usual limit follows the average so far, but only between two
+ * bounds that assume that each one reads everything. A node that sets its own pace is spared that assumption.
  *
- * Nothing here is in the history. Only the leader's limit counts, and it follows the executions that have run on the leader.
+ * Nothing here is in the history. Only the leader's limits count, and they follow the executions that have run on the leader.
  */
 import v8 from "node:v8";
-import { RunStepQueue } from "../api/queue.ts";
+import type { RunStepQueue } from "../api/queue.ts";
 import { BYTES_PER_PART, countParts, deepCopy, isContainer } from "../model/values/deep-copy.ts";
 import { CopyBudget, lazyCopy, ORDINARY, SMALL_PARTS_MAX, shallowCopy } from "../util/lazy-copy.ts";
 import type { GraphSupport } from "../workflow/execution/context/graph-support.ts";
@@ -19,7 +19,7 @@ const HEAP_SHARE = { usual: 1 / 8, max: 1 / 2 };
 /** This many executions of a node may always run at once. */
 const CONCURRENCY_MIN = 16;
 const COPIED_OFTEN =
-  "the nodes of a graph copy a large state so often that they get lazy copies, which are proxies, and may have to take turns; pass each node its row as config, and remove the rows from the state";
+  "the nodes of a graph copy a large state so often that they get lazy copies, which are proxies, and run in waves unless they have a concurrency; pass each node its row as config, and remove the rows from the state";
 
 /** One attempt of a node. */
 interface Attempt {
@@ -30,45 +30,78 @@ interface Attempt {
   readonly followsFailure: boolean;
 }
 
+/** The step queues of one run. */
+interface Queues {
+  /** Fields and items that fit into the heap. */
+  readonly heapParts: number;
+  readonly usual: RunStepQueue;
+  /** For nodes that set their own pace. It counts only what their lazy copies have read, and their retries as whole copies. */
+  readonly paced: RunStepQueue & { readonly forRetries: RunStepQueue };
+}
+
+interface Run {
+  readonly workflowId: string;
+  /** The executions that have not ended. */
+  readonly items: { readonly size: number };
+}
+
 /** The copies of one run. */
 export class StateCopies {
   readonly #state: GraphState;
   readonly #support: GraphSupport;
+  readonly #run: Run;
   readonly #budget = new CopyBudget();
-  /** For each node that has ended an attempt with a lazy copy: whether any such attempt has succeeded. */
-  readonly #acceptsLazy = new Map<string, boolean>();
-  /** Fields and items that attempts have copied of a large state, and the number of those attempts that have ended. */
-  #copied = 0;
+  /** Fields and items of the ordinary copies of a large state. */
+  #ordinaryParts = 0;
+  /** Attempts that have got a lazy copy, and the fields and items that they have read. */
+  readonly #lazy = { attempts: 0, parts: 0 };
+  /** Number of attempts with either kind of copy that have ended. */
   #ended = 0;
   /** Null until the first fan-out. */
-  #limit: { readonly queue: RunStepQueue; readonly heapParts: number } | null = null;
+  #queues: Queues | null = null;
   /** Fields and items of a version of the state, and the number of calls of `#size` until another is counted. */
   #counted = { size: 1, version: -1, callsLeft: 0 };
 
-  constructor(state: GraphState, support: GraphSupport) {
+  constructor(state: GraphState, support: GraphSupport, run: Run) {
     this.#state = state;
     this.#support = support;
+    this.#run = run;
   }
 
-  /** Returns the step queue for a node with this many open executions, if it needs one. A small state may grow while they wait. */
-  queueFor(openCount: number, workflowId: string): RunStepQueue | undefined {
+  /** Returns the step queue for a node with this many open executions. Even a small state may grow before they are retried. */
+  queueFor(
+    openCount: number,
+    { isPaced, followsFailure }: { isPaced: boolean; followsFailure: boolean },
+  ): RunStepQueue | undefined {
     if (openCount <= CONCURRENCY_MIN) return undefined;
-    this.#limit ??= {
-      queue: new RunStepQueue(`raftwork:copies:${workflowId}`),
-      heapParts: v8.getHeapStatistics().heap_size_limit / BYTES_PER_PART,
+    const queue = (kind: string): RunStepQueue => {
+      return { name: `raftwork:${kind}:${this.#run.workflowId}`, concurrency: 1, isNeeded: false };
     };
-    this.updateLimit();
-    return this.#limit.queue;
+    const { usual, paced } = (this.#queues ??= {
+      heapParts: v8.getHeapStatistics().heap_size_limit / BYTES_PER_PART,
+      usual: queue("copies"),
+      paced: { ...queue("lazy-copies"), forRetries: queue("whole-copies") },
+    });
+    this.updateLimits();
+    if (!isPaced) return usual;
+    return followsFailure ? paced.forRetries : paced;
   }
 
   /** Called when the size of the state or the average copy may have changed. */
-  updateLimit(): void {
-    if (this.#limit === null) return;
-    const { queue, heapParts } = this.#limit;
+  updateLimits(): void {
+    if (this.#queues === null) return;
+    const { heapParts, usual, paced } = this.#queues;
     const size = this.#size();
-    const average = this.#ended === 0 ? size : Math.min(size, this.#copied / this.#ended);
-    const count = heapParts * Math.min(HEAP_SHARE.usual / average, HEAP_SHARE.max / size);
-    queue.concurrency = Math.max(CONCURRENCY_MIN, Math.floor(count));
+    const fitting = (share: number, parts: number): number =>
+      Math.max(CONCURRENCY_MIN, Math.floor((share * heapParts) / Math.min(parts, size)));
+    const copied = this.#ordinaryParts + this.#lazy.parts;
+    const average = this.#ended === 0 ? size : copied / this.#ended;
+    const wholeMax = fitting(HEAP_SHARE.max, size);
+    usual.concurrency = Math.min(fitting(HEAP_SHARE.usual, average), wholeMax);
+    paced.concurrency = fitting(HEAP_SHARE.max, this.#lazy.parts / (this.#lazy.attempts || 1));
+    paced.forRetries.concurrency = wholeMax;
+    const isNeeded = this.#run.items.size > fitting(HEAP_SHARE.usual, size);
+    usual.isNeeded = paced.isNeeded = paced.forRetries.isNeeded = isNeeded;
   }
 
   /** Calls a node with a copy of the state. */
@@ -83,39 +116,38 @@ export class StateCopies {
     { nodeName, followsFailure }: Attempt,
     call: (copy: unknown) => unknown,
   ): Promise<unknown> {
-    const isLazy =
-      this.#budget.isSpent && !followsFailure && this.#acceptsLazy.get(nodeName) !== false;
+    const isLazy = this.#budget.isSpent && !followsFailure;
     if (isLazy) this.#support.foundMistake(COPIED_OFTEN, { graphNode: nodeName });
-    const copiedBefore = this.#copied;
-    const copy = isLazy ? this.#copyLazily(this.#state.value) : this.#copy(this.#state.value);
-    if (!isLazy) this.#budget.spend(this.#copied - copiedBefore);
-    let hasSucceeded = false;
     try {
-      const result = await call(copy);
-      hasSucceeded = true;
-      return result;
+      const result = call(isLazy ? this.#lazyState() : this.#ordinaryState());
+      this.updateLimits();
+      return await result;
     } finally {
-      if (isLazy && this.#acceptsLazy.get(nodeName) !== true)
-        this.#acceptsLazy.set(nodeName, hasSucceeded);
       this.#ended += 1;
-      this.updateLimit();
+      this.updateLimits();
     }
   }
 
-  #copy(part: unknown, size = countParts(part, Infinity)): unknown {
-    this.#copied += size;
-    return deepCopy(part);
+  #ordinaryState(): unknown {
+    const size = countParts(this.#state.value, Infinity);
+    this.#budget.spend(size);
+    this.#ordinaryParts += size;
+    return deepCopy(this.#state.value);
+  }
+
+  #lazyState(): unknown {
+    this.#lazy.attempts += 1;
+    return this.#copyLazily(this.#state.value);
   }
 
   readonly #copyLazily = (part: unknown): unknown => {
     if (typeof part !== "object" || part === null) return part;
-    if (!isContainer(part)) return this.#copy(part);
-    const size = countParts(part, SMALL_PARTS_MAX);
-    if (size <= SMALL_PARTS_MAX) return this.#copy(part, size);
-    const flatSize = flatSizeOf(part);
-    if (flatSize === null) return lazyCopy(part, this.#copyLazily);
-    this.#copied += flatSize;
-    return shallowCopy(part);
+    const sizeMax = isContainer(part) ? SMALL_PARTS_MAX : Infinity;
+    const size = countParts(part, sizeMax);
+    const copied = size > sizeMax ? flatSizeOf(part) : size;
+    if (copied === null) return lazyCopy(part, this.#copyLazily);
+    this.#lazy.parts += copied;
+    return size > sizeMax ? shallowCopy(part) : deepCopy(part);
   };
 
   /** Returns the size of the state. It counts a changed state only so often that each call pays for no more than a small one. */

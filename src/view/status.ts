@@ -91,7 +91,7 @@ const STEP_WAITS: Readonly<Record<StepWait, string>> = {
   worker: "no node has capacity",
   label: "no node with its label can run it",
   graph: "its graph does not let it start",
-  stateCopies: "other nodes hold copies of a large state; a concurrency replaces this limit",
+  stateCopies: "other nodes hold copies of a large state; a concurrency lets more start",
   clusterHeld: "the cluster is held",
   isolation: "steps that ran during several crashes start one at a time",
   draining: "the leader is about to stop or to transfer leadership",

@@ -103,10 +103,63 @@ test.each([
   { name: "the node", node: { concurrency: 200 } },
   { name: "the graph", graph: { concurrency: 200 } },
   { name: "a queue", node: { queue: defineQueue({ name: "rows", concurrency: 200 }) } },
+  {
+    name: "a key",
+    node: { queue: defineQueue({ name: "rows", perKey: { concurrency: 200 } }), queueKey: "acme" },
+  },
   { name: "the runtime", more: { graphNodeConcurrency: 200 } },
 ])("a concurrency of $name replaces the limit", async ({ node, graph, more }) => {
   expect(await wavesOf(readsOne, node, graph, more)).toEqual([200, 200]);
 });
+
+test.each([{ totalTimeout: "3s" }, { retry: { maximumDuration: "3s" } }])(
+  "nodes with a deadline do not spend it waiting: %j",
+  async (node) => {
+    expect(await wavesOf(readsOne, node)).toEqual([NODES]);
+  },
+);
+
+test.each([{ concurrency: 200 }, { totalTimeout: "1h" }])(
+  "with %j, nodes wait only if what they have read fills half of the heap",
+  async (node) => {
+    const service = new Service();
+    const execute = (_ctx, state, id) => readsAll(state, id) && service.call();
+    const workflow = fanOut(service, null, { execute, ...node });
+    await using runtime = await TestRuntime.open({ workflows: [workflow], ...options });
+    await runtime.startWorkflow(workflow, input);
+    expect(await service.waves(runtime, 2)).toEqual([WAVE_MAX + 1, WAVE_MAX + 1]);
+  },
+);
+
+test("after an outage, the whole copies of the retries fit although the node has a concurrency", async () => {
+  const service = new Service();
+  const execute = ({ attempt }) => (attempt === 1 ? Promise.reject(new Error()) : service.call());
+  const retry = { initialInterval: "100ms" };
+  const workflow = fanOut(service, null, { execute, retry, concurrency: 200 });
+  await using runtime = await TestRuntime.open({ workflows: [workflow], ...options });
+  await runtime.startWorkflow(workflow, input);
+  expect(await service.waves(runtime, 1)).toEqual([WAVE_MAX + 1]);
+});
+
+test.each(["a cancellation", "a failure"])(
+  "%s stops the waiting nodes, although results come faster than the graph consumes them",
+  async (cause) => {
+    let started = 0;
+    const reached = deferred();
+    const execute = (_ctx, _state, id) => {
+      started += 1;
+      if (id === 30) reached.resolve();
+      if (id === 30 && cause === "a failure") throw new Error("refused");
+      return { update: { sum: 1 } };
+    };
+    const workflow = fanOut(new Service(), null, { execute });
+    await using runtime = await TestRuntime.open({ workflows: [workflow], ...options });
+    const run = await runtime.startWorkflow(workflow, input);
+    if (cause === "a cancellation") void reached.promise.then(() => run.cancel()).catch(() => {});
+    await expect(run.waitForCompletion()).rejects.toThrow(/cancelled|refused/);
+    expect(started).toBeLessThan(30 + 2 * WAVE_MAX);
+  },
+);
 
 test("a queue with only a rate does not replace it", async () => {
   const queue = defineQueue({ name: "rows", rate: { limit: 1000, per: "1s" } });

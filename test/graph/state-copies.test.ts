@@ -170,24 +170,17 @@ test("so does a dead letter that is retried", async () => {
   expect((await started.waitForCompletion({ timeout: "1m" })).sum).toBe(20);
 });
 
-test("a node that refuses every lazy copy fails once, not in each execution", async () => {
-  let failures = 0;
-  const execute = ({ attempt }, { rows }) => {
-    failures += attempt - 1;
-    return { update: { sum: native(rows).length / ROWS } };
-  };
-  const node = { execute, concurrency: 1, retry: { maximumAttempts: 2 } };
-  expect([(await run(fanOut(node, 30), BALLAST)).sum, failures]).toEqual([30, 1]);
-});
-
-test("the failure of one execution does not make the others copy everything", async () => {
-  const execute = ({ attempt }, state, id) => {
-    if (id === 10 && attempt === 1) throw new Error("busy");
-    return { update: { sum: Number(types.isProxy(state)) } };
-  };
-  const node = { execute, concurrency: 1, retry: { maximumAttempts: 2 } };
-  expect((await run(fanOut(node, 30), BALLAST)).sum).toBe(21);
-});
+test.each([8, 10])(
+  "the failure of execution %d does not make the others copy everything",
+  async (failing) => {
+    const execute = ({ attempt }, state, id) => {
+      if (id === failing && attempt === 1) throw new Error("busy");
+      return { update: { sum: Number(types.isProxy(state)) } };
+    };
+    const node = { execute, concurrency: 1, retry: { maximumAttempts: 2 } };
+    expect((await run(fanOut(node, 30), BALLAST)).sum).toBe(21);
+  },
+);
 
 test.each(["constructor", "prototype", "__proto__"])(
   "the key %s of a state is data",

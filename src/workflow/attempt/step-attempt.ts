@@ -4,7 +4,6 @@
  * Invariant: an attempt ends once; whatever its function does afterwards has no effect.
  */
 
-import { RunStepQueue } from "../../api/queue.ts";
 import {
   HeartbeatTimeoutError,
   StepInterruptedError,
@@ -56,6 +55,7 @@ export interface AttemptProgress {
 
 /** Monotonic time of each attempt's latest heartbeat. Not a field, because most attempts have none. */
 const heartbeatTimes = new WeakMap<StepAttempt, number>();
+
 /** Time that a function gets to stop after its timeout, in ms. */
 const OVERRUN_MS = 5000;
 const OVERRUN =
@@ -230,9 +230,7 @@ export class StepAttempt {
   #maybeWarnOfOverrun(): void {
     const { work, node, operation, slot } = this.#options;
     const { queues, timeoutMs } = work.settings;
-    const queue = queues.find(
-      (one) => !(one instanceof RunStepQueue) && (one.concurrency ?? one.keyConcurrency),
-    )?.name;
+    const queue = queues.find((one) => one.concurrency ?? one.keyConcurrency)?.name;
     if (queue === undefined || this.tookMs <= (timeoutMs ?? Infinity) + OVERRUN_MS) return;
     const fields = { workflowId: slot.run.workflowId, stepName: operation.name, queue };
     node.calls.warnings.warn(queue, fields, OVERRUN);

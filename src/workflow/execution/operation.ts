@@ -6,7 +6,7 @@
 import { Buffer } from "node:buffer";
 import type { StepFn } from "../../api/context.ts";
 import type { AnyWorkflow } from "../../api/definition.ts";
-import type { StepQueue } from "../../api/queue.ts";
+import type { RunStepQueue, StepQueue } from "../../api/queue.ts";
 import type { NewestWorkflows } from "../../api/start-request.ts";
 import type { ErrorCode } from "../../errors/base.ts";
 import {
@@ -63,6 +63,8 @@ export interface StepWork {
   readonly inSaga?: "undoable" | "plain" | undefined;
   /** Set for the step of a graph node. Its `fn` applies interceptors and mocks itself, so that they see what the node's function returns. */
   readonly isGraphNode?: true | undefined;
+  /** Set for the step of a graph node in a fan-out. */
+  readonly runQueue?: RunStepQueue | undefined;
   /** This field and the next two are recorded with the outcome, and tell a fork which steps must run again. See `CallFacts`. */
   readonly undoes?: string | undefined;
   readonly isGate?: true | undefined;

@@ -12,6 +12,7 @@
 import type { StepFn, StepOptions } from "../../../api/context.ts";
 import type { Metadata } from "../../../api/description.ts";
 import type { GraphNodeEvents } from "../../../api/events.ts";
+import type { RunStepQueue } from "../../../api/queue.ts";
 import { CancelledError, SagaFailedError } from "../../../errors/index.ts";
 import { escapeName } from "../../../model/base/operation-key.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
@@ -135,10 +136,11 @@ export class GraphSupport {
     name: string,
     fn: StepFn<T>,
     options: StepOptions | undefined,
-    isUndoable: boolean,
+    { isUndoable, runQueue }: { isUndoable: boolean; runQueue: RunStepQueue | undefined },
   ): Promise<T> {
     const { steps, settings } = this.#executor;
     let plain = steps.work("ctx.step", fn, options);
+    if (runQueue !== undefined) plain = { ...plain, runQueue };
     if ((settings.wrapStep ?? settings.interceptStep) !== undefined)
       plain = { ...plain, isGraphNode: true };
     const work =
@@ -365,7 +367,7 @@ export class GraphSupport {
     const { operations, steps } = this.#executor;
     const operation = operations.get(operations.lastKey ?? "");
     if (operation?.work.type !== "step") return;
-    const { fn, keyRunId, keyOf } = operation.work;
+    const { fn, keyRunId, keyOf, runQueue } = operation.work;
     operation.work = { ...operation.work, ...role };
     this.#deferred.add(operation);
     operation.waitsForGraph = () => {
@@ -373,7 +375,13 @@ export class GraphSupport {
       if (operation.stoppedBy !== null) return false;
       const options = optionsOf();
       if (options === null) return true;
-      operation.work = { ...steps.work("ctx.step", fn, options), keyRunId, keyOf, ...role };
+      operation.work = {
+        ...steps.work("ctx.step", fn, options),
+        keyRunId,
+        keyOf,
+        runQueue,
+        ...role,
+      };
       operation.waitsForGraph = null;
       return false;
     };
