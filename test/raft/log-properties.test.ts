@@ -5,12 +5,12 @@
  */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { MemoryLogStorage } from "../../src/raft/log-storage.ts";
 import { Inflights } from "../../src/raft/progress.ts";
 import { RaftLog } from "../../src/raft/raft-log.ts";
 import { EMPTY_CONF_STATE, type Entry, makeEntry, NO_BYTES } from "../../src/raft/types.ts";
 import type { EntryId } from "../../src/raft/unstable-log.ts";
 import { cases } from "../support/suite.ts";
+import { MemoryLogStorage } from "./support/memory-log-storage.ts";
 
 const SEED = 20_261_121;
 

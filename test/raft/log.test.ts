@@ -1,10 +1,10 @@
 /** Goal: the rules of the log, its unstable tail and the in-memory storage, case by case. */
 import { describe, expect, test } from "vitest";
 import { ENTRY_OVERHEAD_BYTES, limitEntries, payloadBytes } from "../../src/raft/entry-size.ts";
-import { MemoryLogStorage } from "../../src/raft/log-storage.ts";
 import { RaftLog } from "../../src/raft/raft-log.ts";
 import { EMPTY_CONF_STATE, makeEntry, NO_BYTES, type Snapshot } from "../../src/raft/types.ts";
 import { UnstableLog } from "../../src/raft/unstable-log.ts";
+import { MemoryLogStorage } from "./support/memory-log-storage.ts";
 import { entriesOf } from "./support/peers.ts";
 
 function logOf(terms: readonly number[], maxApplyingBytes = Infinity): RaftLog {

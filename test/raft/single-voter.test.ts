@@ -3,10 +3,10 @@
  * own disk has. Method: the test is the host and delivers each write's responses when it wants.
  */
 import { expect, test } from "vitest";
-import { MemoryLogStorage } from "../../src/raft/log-storage.ts";
 import { RawNode } from "../../src/raft/raw-node.ts";
 import { APPEND_THREAD, APPLY_THREAD, type Message } from "../../src/raft/types.ts";
 import { SeededRandom } from "../../src/util/random.ts";
+import { MemoryLogStorage } from "./support/memory-log-storage.ts";
 
 function singleVoter(): { node: RawNode; storage: MemoryLogStorage } {
   const storage = new MemoryLogStorage();

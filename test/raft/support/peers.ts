@@ -1,6 +1,5 @@
 /** Peers for tests of single rules: created in any state, and driven and inspected by the test. */
 import type { RaftConfig } from "../../../src/raft/config.ts";
-import { MemoryLogStorage } from "../../../src/raft/log-storage.ts";
 import type { Peer } from "../../../src/raft/peer.ts";
 import { startPeer } from "../../../src/raft/raw-node.ts";
 import { step, tick } from "../../../src/raft/step.ts";
@@ -16,6 +15,7 @@ import {
   type StepResult,
 } from "../../../src/raft/types.ts";
 import { SeededRandom } from "../../../src/util/random.ts";
+import { MemoryLogStorage } from "./memory-log-storage.ts";
 
 export interface PeerInit extends Partial<RaftConfig> {
   readonly id?: PeerId;

@@ -5,7 +5,6 @@ import {
   type EntryRange,
   type InitialState,
   type LogStorage,
-  MemoryLogStorage,
 } from "../../../src/raft/log-storage.ts";
 import { RawNode } from "../../../src/raft/raw-node.ts";
 import {
@@ -22,6 +21,7 @@ import {
   type StepResult,
 } from "../../../src/raft/types.ts";
 import { SeededRandom } from "../../../src/util/random.ts";
+import { MemoryLogStorage } from "../support/memory-log-storage.ts";
 import { describeMessage, describeReady } from "./describe.ts";
 import { DirectiveError, type Output } from "./output.ts";
 
