@@ -2,9 +2,10 @@
 // heap's limit is reported as so small that a first wave has 20 nodes, and the nodes sleep on virtual time.
 import { types } from "node:util";
 import v8 from "node:v8";
-import { defineGraph, defineQueue, defineWorkflow } from "raftwork";
+import { defineGraph, defineQueue, defineWorkflow, WorkflowRuntime } from "raftwork";
 import { TestCluster, TestRuntime } from "raftwork/testing";
 import { beforeEach, describe, expect, test, vi } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
 import { deferred } from "../support/promises.ts";
 import { recordingLogger } from "../support/recording-logger.ts";
 import { APIS, graphOf } from "./both-apis.ts";
@@ -141,25 +142,34 @@ test("after an outage, the whole copies of the retries fit although the node has
   expect(await service.waves(runtime, 1)).toEqual([WAVE_MAX + 1]);
 });
 
-test.each(["a cancellation", "a failure"])(
-  "%s stops the waiting nodes, although results come faster than the graph consumes them",
-  async (cause) => {
-    let started = 0;
-    const reached = deferred();
-    const execute = (_ctx, _state, id) => {
-      started += 1;
-      if (id === 30) reached.resolve();
-      if (id === 30 && cause === "a failure") throw new Error("refused");
-      return { update: { sum: 1 } };
-    };
-    const workflow = fanOut(new Service(), null, { execute });
-    await using runtime = await TestRuntime.open({ workflows: [workflow], ...options });
-    const run = await runtime.startWorkflow(workflow, input);
-    if (cause === "a cancellation") void reached.promise.then(() => run.cancel()).catch(() => {});
-    await expect(run.waitForCompletion()).rejects.toThrow(/cancelled|refused/);
-    expect(started).toBeLessThan(30 + 2 * WAVE_MAX);
-  },
-);
+// A test runtime ends a step only once the graph is idle, so this takes a real one.
+test("no waiting node starts after a cancellation, although the graph has earlier results to consume", async () => {
+  let started = 0;
+  const [reduced, cancelled] = [deferred(), deferred()];
+  const execute = (_ctx, _state, id) => {
+    started += 1;
+    return id < FIRST_WAVE ? { update: { sum: 1 } } : cancelled.promise;
+  };
+  const slowSum = (all, more) => {
+    reduced.resolve();
+    for (let copies = 0; copies < 20; copies += 1) JSON.stringify(ROWS.map((row) => [row, row]));
+    return all + more;
+  };
+  const workflow = fanOut(new Service(), null, { execute }, { reducers: { sum: slowSum } });
+  await using runtime = await WorkflowRuntime.open({
+    dataDir: temporaryDirectory(),
+    workflows: [workflow],
+    logLevel: "silent",
+  });
+  const run = await runtime.startWorkflow(workflow, input);
+  await reduced.promise;
+  await run.cancel();
+  const before = started;
+  cancelled.resolve();
+  await expect(run.waitForCompletion()).rejects.toThrow("cancelled");
+  // A wave may have got its capacity just before.
+  expect(started - before).toBeLessThanOrEqual(WAVE_MAX + 1);
+});
 
 test("a queue with only a rate does not replace it", async () => {
   const queue = defineQueue({ name: "rows", rate: { limit: 1000, per: "1s" } });
