@@ -4,7 +4,7 @@
  *
  * 64-bit FNV-1a over lengths, keys and values, in key order. It does not depend on how a scan is split into pages.
  */
-import type { StateRow } from "../model/state/state-reader.ts";
+import type { StateRow } from "../../src/model/state/state-reader.ts";
 
 // 0xcbf29ce484222325, and the prime 2^40 + 0x1b3, whose high part is a shift.
 const OFFSET_HIGH = 0xcbf29ce4;
