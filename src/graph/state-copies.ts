@@ -18,6 +18,8 @@ import { copyValue, type GraphState } from "./graph-state.ts";
 const HEAP_SHARE = { usual: 1 / 8, max: 1 / 2 };
 /** This many executions of a node may always run at once. */
 const CONCURRENCY_MIN = 16;
+/** Fields and items that `#size` counts for each call, on average. */
+const COUNTED_PER_CALL = 100;
 const COPIED_OFTEN =
   "the nodes of a graph copy a large state so often that they get lazy copies, which are proxies, and run in waves unless they have a concurrency; pass each node its row as config, and remove the rows from the state";
 
@@ -100,8 +102,11 @@ export class StateCopies {
     usual.concurrency = Math.min(fitting(HEAP_SHARE.usual, average), wholeMax);
     paced.concurrency = fitting(HEAP_SHARE.max, this.#lazy.parts / (this.#lazy.attempts || 1));
     paced.forRetries.concurrency = wholeMax;
-    const isNeeded = this.#run.items.size > fitting(HEAP_SHARE.usual, size);
-    usual.isNeeded = paced.isNeeded = paced.forRetries.isNeeded = isNeeded;
+    const open = this.#run.items.size;
+    // The usual limit may fall again, and must then have counted the attempts in flight.
+    usual.isNeeded = open > fitting(HEAP_SHARE.usual, size);
+    paced.isNeeded = open > paced.concurrency;
+    paced.forRetries.isNeeded = open > wholeMax;
   }
 
   /** Calls a node with a copy of the state. */
@@ -150,13 +155,13 @@ export class StateCopies {
     return size > sizeMax ? shallowCopy(part) : deepCopy(part);
   };
 
-  /** Returns the size of the state. It counts a changed state only so often that each call pays for no more than a small one. */
+  /** Returns the size of the state. Counting it after every change would make a fan-out quadratic, so it may be out of date. */
   #size(): number {
     const { value, version } = this.#state;
     this.#counted.callsLeft -= 1;
     if (version !== this.#counted.version && this.#counted.callsLeft <= 0) {
       const size = countParts(value, Infinity);
-      this.#counted = { size, version, callsLeft: size / SMALL_PARTS_MAX };
+      this.#counted = { size, version, callsLeft: size / COUNTED_PER_CALL };
     }
     return this.#counted.size;
   }

@@ -128,7 +128,8 @@ test.each([{ concurrency: 200 }, { totalTimeout: "1h" }])(
     const workflow = fanOut(service, null, { execute, ...node });
     await using runtime = await TestRuntime.open({ workflows: [workflow], ...options });
     await runtime.startWorkflow(workflow, input);
-    expect(await service.waves(runtime, 2)).toEqual([WAVE_MAX + 1, WAVE_MAX + 1]);
+    // Eight ordinary copies and a lazy one are made before the run knows what its nodes read.
+    expect(await service.waves(runtime, 2)).toEqual([9 + WAVE_MAX + 1, WAVE_MAX + 1]);
   },
 );
 
