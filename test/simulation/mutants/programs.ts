@@ -4,7 +4,7 @@ import { type Mutant, mutant } from "./mutant.ts";
 export const PROGRAM_MUTANTS: readonly Mutant[] = [
   mutant("programs: assignment not shown", "a variable shows its value only after the commit", {
     file: "src/workflow/execution/context/replicated-var.ts",
-    original: "this.#options.rules.readsOwnAssignments ? this.#parts() : this.#consumed",
+    original: "rules.readsOwnAssignments ? this.#parts() : this.#consumed",
     replacement: "this.#consumed",
   }),
   mutant("programs: ends before its clean-up", "a run ends while a saga is being undone", {
