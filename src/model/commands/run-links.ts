@@ -314,6 +314,11 @@ export function parentKey({ workflowId, runNumber }: RunName): string {
   return `parent/${workflowId}${END_OF_ID}${orderedNumber(runNumber)}`;
 }
 
+/** Key of the start that an active run's late signals would use for the next run. The row is encoded like those under `outbox/`. */
+export function nextStartKey({ workflowId, runNumber }: RunName): string {
+  return `nextStart/${workflowId}${END_OF_ID}${orderedNumber(runNumber)}`;
+}
+
 /** Key of an ended run's pending call to the run of one of its operations. */
 export function outboxKey(run: RunName, key: string): string {
   return keyInRun("outbox", run, key);

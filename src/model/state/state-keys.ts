@@ -15,6 +15,7 @@
  * operation/<workflow id>NUL<run number>/<key>        pending operation
  * timer/<deadline>/<workflow id>NUL<run number>/<key> pending operation by deadline; no value
  * parent/<workflow id>NUL<run number>                 parent of a run
+ * nextStart/<workflow id>NUL<run number>              newest start that has given its signal to an active run
  * outbox/<workflow id>NUL<run number>/<key>           pending call from an ended run to another run
  * request/<workflow id>NUL<request id in hex>         first outcome of a request
  * held/<workflow id>NUL<run number>/<request id in hex>   requests retained with a run; no value

@@ -275,7 +275,7 @@ const sentCall = fc.oneof(
     { requiredKeys: [...MESSAGE] },
   ),
   fc.record<Cancel>(
-    { type: fc.constant("Cancel" as const), ...reasoned },
+    { type: fc.constant("Cancel" as const), ...reasoned, isRequested: fc.constant(true) },
     { requiredKeys: [...REASONED] },
   ),
   promiseSettled,
@@ -403,12 +403,12 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     outcome,
   }),
   fc.record<Cancel>(
-    { type: fc.constant("Cancel" as const), ...reasoned },
+    { type: fc.constant("Cancel" as const), ...reasoned, isRequested: fc.constant(true) },
     { requiredKeys: [...REASONED] },
   ),
   fc.record<TerminateRun>({ type: fc.constant("Terminate" as const), ...ref, reason: anyText }),
   fc.record<TerminateCall>(
-    { type: fc.constant("Terminate" as const), ...reasoned },
+    { type: fc.constant("Terminate" as const), ...reasoned, isRequested: fc.constant(true) },
     { requiredKeys: [...REASONED] },
   ),
   fc.record<Pause>(
@@ -435,6 +435,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
       allSeen: fc.constant(true),
       unconsumed: fc.array(anyNumber, { minLength: 1, maxLength: 3 }),
       unused: ranges.filter(({ length }) => length > 0),
+      passed: fc.array(anyNumber, { minLength: 1, maxLength: 3 }),
     },
     { requiredKeys: ["type", "workflowId", "runId", "value", "consumedThrough"] },
   ),
@@ -445,6 +446,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
       failure,
       consumedThrough: anyNumber,
       kind: fc.constant("cancelled" as const),
+      isThrown: fc.constant(true),
       unhandled: ranges.filter(({ length }) => length > 0),
       allSeen: fc.constant(true),
     },
@@ -479,6 +481,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
       kept: ranges,
       start,
       unfinished: ranges.filter(({ length }) => length > 0),
+      tookBatch: fc.constant(true),
     },
     { requiredKeys: ["type", "workflowId", "runId", "consumedThrough", "kept", "start"] },
   ),
