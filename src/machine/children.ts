@@ -15,10 +15,12 @@ import {
   SCHEDULE_WORKFLOW,
 } from "../model/base/names.ts";
 import {
+  type Cancel,
   type ChildEnded,
   INHERITED_CHILD_PREFIX,
   type ParentRef,
   type Signal,
+  type Terminate,
 } from "../model/commands/command.ts";
 import type { ChildRecord, OutboxCall } from "../model/commands/run-links.ts";
 import {
@@ -191,9 +193,10 @@ export function cancelledWith(parentId: string): string {
 }
 
 /**
- * True if the reason of a Cancel or Terminate is one of the two texts above, so that the parent ended the child and not an operator.
- * Adoption restarts only such children. The texts are stored in histories, so they must not change.
+ * True if a run's parent has sent this Cancel or Terminate. Adoption restarts only such children. Releases through 0.6.0 do not mark a
+ * caller's request, so an unmarked call counts only if its reason is one of the two texts above, which must not change.
  */
-export function isReasonOfParent(reason: string): boolean {
-  return /^(?:its parent .+ has ended|cancelled with .+)$/su.test(reason);
+export function isByParent(call: Cancel | Terminate): boolean {
+  if ("isRequested" in call && call.isRequested === true) return false;
+  return /^(?:its parent .+ has ended|cancelled with .+)$/su.test(call.reason);
 }

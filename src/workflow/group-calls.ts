@@ -49,9 +49,9 @@ export function groupCalls(
     fork: (target, request, bounds) => forkRun(context, { ...request, target }, bounds, forks),
     signal: signalRun.bind(null, context),
     cancel: (target, reason, bounds) =>
-      controlRun(context, { type: "Cancel", ...target, reason }, bounds),
+      controlRun(context, { type: "Cancel", ...target, reason, isRequested: true }, bounds),
     terminate: (target, reason, bounds) =>
-      controlRun(context, { type: "Terminate", ...target, reason }, bounds),
+      controlRun(context, { type: "Terminate", ...target, reason, isRequested: true }, bounds),
     pause: (target, reason, bounds) =>
       controlRun(context, { type: "Pause", ...target, reason }, bounds),
     resume: (target, bounds) =>

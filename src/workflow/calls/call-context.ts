@@ -283,11 +283,13 @@ export class CallContext {
 }
 
 /**
- * Encodes a call for the command level that all members support. Members of version 0.1 lack three fields, without which the call still
- * works: for example, they remember a signal's id only for the dedupe window.
+ * Encodes a call for the command level that all members support. Older members lack some fields, without which the call still
+ * works: for example, those of version 0.1 remember a signal's id only for the dedupe window.
  */
 function encodeCall(command: CallCommand, knownLevel: number): Uint8Array {
-  if (knownLevel >= LEVELS.callTargets) return encodeCommand(command);
+  if (knownLevel >= LEVELS.authors) return encodeCommand(command);
+  const plain = "isRequested" in command ? { ...command, isRequested: undefined } : command;
+  if (knownLevel >= LEVELS.callTargets) return encodeCommand(plain);
   const absent = { keepId: undefined, workflowName: undefined, follow: undefined };
-  return encodeCommand({ ...command, ...absent });
+  return encodeCommand({ ...plain, ...absent });
 }

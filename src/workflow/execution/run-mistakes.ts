@@ -1,5 +1,5 @@
 /** Finds deterministic code that hangs or loses work without an error. It only warns, so it has no effect on a replay. */
-import { isReasonOfParent } from "../../machine/children.ts";
+import { isByParent } from "../../machine/children.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { Scope } from "./scope.ts";
@@ -81,7 +81,7 @@ export function checkConditions(executor: RunExecutor): void {
 /** Warns if this last event is the end of a parent that has not waited for the run's clean-up. */
 export function checkTermination(executor: RunExecutor, { command }: RunEvent): void {
   const { operations, call, isLive } = executor;
-  if (command.type !== "Terminate" || !isReasonOfParent(command.reason) || !isLive) return;
+  if (command.type !== "Terminate" || !isByParent(command) || !isLive) return;
   const { root } = operations;
   if (root.cancelledBy !== null && call.ending === null && operations.hasInside(root))
     executor.inspector.useMistakes().warn(CUT_CLEAN_UP, {});

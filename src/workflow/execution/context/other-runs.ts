@@ -567,9 +567,10 @@ class OtherRunHandle {
     this.#calls.executor.enter("cancel of another run");
     const { reason = "" } = optionsObject("cancel", options, { known: ["reason"] });
     if (reason !== "") assertWellFormed(reason, "cancel.reason");
-    const prepare = ({ run, key }: SendOrigin): Promise<Cancel> => {
+    const prepare = ({ run, key, knownLevel }: SendOrigin): Promise<Cancel> => {
       const { requestId } = sendIds(run.runId, key);
-      return Promise.resolve({ type: "Cancel", ...this.#ref(), requestId, reason });
+      const isRequested = knownLevel >= LEVELS.authors;
+      return Promise.resolve({ type: "Cancel", ...this.#ref(), requestId, reason, isRequested });
     };
     return this.#send("cancel", "cancel", prepare);
   }
