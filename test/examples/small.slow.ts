@@ -339,6 +339,12 @@ test("orders run while the leader closes, and its payment completes", async () =
   );
 });
 
+test("an item that arrives while its cart ends is booked by the next run", async () => {
+  expect(await example("48-idle-cart.ts")).toContain(
+    "Run 1 booked tea.\nSent a reminder.\nRun 2 booked a teapot.",
+  );
+});
+
 test("a payment whose run is cancelled is booked once by the next run", async () => {
   expect(await example("43-repeated-signals.ts")).toContain(
     "The account was cancelled.\nBooked 50.\nAnother repeat starts a run: false.",

@@ -133,6 +133,52 @@ describeModes(withQuickCluster(MODES, "signals alone"), (mode, test) => {
     );
   }
 
+  for (const shape of ["only", "after a first signal", "again"]) {
+    const declareTest = shape === "only" ? test : fullTest;
+    declareTest(
+      `a batcher that polls (${shape}) and leaves signals behind keeps room for a burst`,
+      async () => {
+        const batcher = defineWorkflow({ name: "batcher", version: 1 }, async (ctx) => {
+          if (shape === "after a first signal") await ctx.waitForSignal("event");
+          do {
+            while (!ctx.history.continueAsNewSuggested) await ctx.sleep("10s");
+            for (const _ of range(8)) await ctx.waitForSignal("event");
+          } while (shape === "again" && !ctx.history.continueAsNewSuggested);
+          return ctx.continueAsNew();
+        });
+        await using runtime = await open([batcher], { historyEventsMax: 100 });
+        const run = await runtime.startWorkflow(batcher);
+        for (const burst of [...range(35).fill(4), 30]) {
+          await Promise.all(range(burst).map((event) => run.signal("event", event)));
+          await runtime.sleep("10s");
+        }
+        expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+      },
+    );
+  }
+
+  test("a loop that loads its state first works off a backlog after a run that took a batch", async () => {
+    const inbox = defineWorkflow({ name: "inbox", version: 1 }, async (ctx, done: unknown[]) => {
+      if (done.length === 0) {
+        await ctx.waitForSignal("go");
+        for (const _ of range(3)) done.push(await ctx.waitForSignal("event"));
+        return ctx.continueAsNew(done);
+      }
+      await ctx.step("load", () => {});
+      while (!ctx.history.continueAsNewSuggested) {
+        const event = await ctx.waitForSignal("event");
+        if (done.push(await ctx.step("write", () => event)) === 50) return done;
+      }
+      return ctx.continueAsNew(done);
+    });
+    await using runtime = await open([inbox], LIMIT);
+    const run = await runtime.startWorkflow(inbox, []);
+    for (const event of range(50)) await run.signal("event", event);
+    await run.signal("go");
+    expect(await run.waitForCompletion()).toEqual(range(50));
+    expect((await run.describe()).runNumber).toBeLessThan(10);
+  });
+
   for (const [limit, bytes] of [
     [LIMIT, 0],
     [{ historyBytesMax: 300_000 }, 10_000],

@@ -7,7 +7,6 @@ import type { ContinueAsNewOptions } from "../../api/typed-context.ts";
 import {
   CancelledError,
   ContextMisuseError,
-  type HistoryLimitError,
   PayloadTooLargeError,
   SagaFailedError,
   WorkflowContinuedError,
@@ -25,6 +24,7 @@ import type {
   Signal,
   Update,
 } from "../../model/commands/command.ts";
+import { isFullHistory } from "../../model/commands/run-commands.ts";
 import { failureOf, isInstance } from "../../model/failure.ts";
 import { copyUnchecked } from "../../model/values/deep-copy.ts";
 import { encodeChecked, type PayloadOptions } from "../../model/values/payload-codec.ts";
@@ -152,13 +152,10 @@ export function encodeContinuing(
   }
 }
 
-/** Code with which the leader fails a run whose history is full, whatever its function does. */
-const HISTORY_FULL: HistoryLimitError["code"] = "ERR_HISTORY_LIMIT";
-
 /** Returns the outcome in a run's last event; null if the function did not end the run. */
 export function outcomeOfEnd(command: Command | ContinuedEnding): Outcome | null {
   if (command.type === "RunComplete") return { type: "value", payload: command.value };
-  if (command.type !== "RunFail" || command.failure.code === HISTORY_FULL) return null;
+  if (command.type !== "RunFail" || isFullHistory(command)) return null;
   return { type: "failure", failure: command.failure };
 }
 
@@ -262,6 +259,9 @@ export class Continuation {
   #hasWarned = false;
   /** True once a condition has seen the suggestion. Other reads do not count, because a query or a logger makes them on one node only. */
   #wasSuggested = false;
+  /** Number of signals that waits have taken before continuing was first suggested, and from then on. */
+  #takenBefore = 0;
+  #takenAfter = 0;
 
   /** Position of the Cancel that has cancelled this run; null if there is none. A graph passes it on to its next run. */
   consumedCancel: EventPosition | null = null;
@@ -363,8 +363,26 @@ export class Continuation {
    * Taking a batch of them ends that, but does not withdraw a suggestion that the function has waited for.
    */
   get isSuggested(): boolean {
+    return this.#suggests(this.#executor.state === "evaluating");
+  }
+
+  /**
+   * True if the function has let its signals pile up until continuing was suggested, and has then taken a batch of them. The next run will
+   * do the same, so the signals that it inherits count in full. Otherwise each run would wait for more of them than it takes.
+   */
+  get tookBatch(): boolean {
+    return this.#takenAfter > Math.max(this.#takenBefore, 1);
+  }
+
+  /** Called when a wait takes a signal. */
+  signalTaken(): void {
+    if (this.#takenAfter > 0 || this.#suggests(false)) this.#takenAfter += 1;
+    else this.#takenBefore += 1;
+  }
+
+  #suggests(isInCondition: boolean): boolean {
     if (this.#wasSuggested) return true;
-    const { events, call, signals, state } = this.#executor;
+    const { events, call, signals } = this.#executor;
     const { consumedThrough, historyBytes } = events;
     const { historyEventsMax, historyBytesMax } = call.historyLimits;
     const size = { historyLength: consumedThrough + 1, historyBytes };
@@ -377,7 +395,7 @@ export class Continuation {
     const isSuggested =
       isHalf(size.historyLength, historyEventsMax, carried.historyLength) ||
       isHalf(historyBytes, historyBytesMax, carried.historyBytes);
-    if (shareMin === 0 && state === "evaluating") this.#wasSuggested = isSuggested;
+    if (shareMin === 0 && isInCondition) this.#wasSuggested = isSuggested;
     return isSuggested;
   }
 

@@ -24,6 +24,9 @@ export type Fate = "unhandled" | "unknown" | "inMemory";
 
 type Message = Pick<ReceivedSignal, "seq" | "behind" | "name" | "keepId">;
 
+/** See `tooLate`. */
+type LateMessages = Readonly<Record<"unused" | "doubtful", readonly SeqRange[]>>;
+
 /** A message that a handler or a wait has got. */
 export interface Taken extends Message {
   /** Seq of the event in whose turn it was taken. */
@@ -256,15 +259,18 @@ export class TakenMessages {
     for (const message of this.#justTaken) Object.assign(message, late);
   }
 
-  /** Returns the signals whose handlers started after the function had returned this result, and that nothing can have used. */
-  tooLate(result: Uint8Array): SeqRange[] {
-    if (this.#earlyResult === null || Buffer.compare(this.#earlyResult, result) !== 0) return [];
+  /**
+   * Returns the signals whose handlers started after the function had returned this result, and have not done anything with them.
+   * Nothing can have used those in `unused`. Other work may have read those in `doubtful` from memory.
+   */
+  tooLate(result: Uint8Array): LateMessages | undefined {
+    if (this.#earlyResult === null || Buffer.compare(this.#earlyResult, result) !== 0) return;
     const { readAt } = this.#unfinished(-1);
-    const ranges: Range[] = [];
+    const late = { unused: [] as Range[], doubtful: [] as Range[] };
     for (const message of this.#open)
-      if (message.isLate && !message.isUpdate && message.at > readAt)
-        extend(ranges, rangeOf(message));
-    return ranges;
+      if (message.isLate && !message.isUpdate)
+        extend(message.at > readAt ? late.unused : late.doubtful, rangeOf(message));
+    return late;
   }
 
   /** Decides the messages of an ended run, by the table in docs/reference/messages.md. */

@@ -154,6 +154,7 @@ function settleWait(
     executor.operations.release(wait);
     executor.operations.follow(wait.follows);
     messagesOf(executor).taken(signal);
+    executor.continuation.signalTaken();
     executor.inspector.values?.received(value, wait.key, payload.length);
     wait.resolve(value);
   } catch (error) {
