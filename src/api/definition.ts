@@ -36,7 +36,8 @@ export interface WorkflowOptions<
   runTimeout?: Duration | undefined;
   /**
    * How long an ended run is retained. Until then, a start with its `workflowId` is deduplicated; afterwards, the same start creates a new
-   * run. With "forever" the run is never deleted. Raising it also applies to existing runs.
+   * run. With "forever" the run is never deleted. Raising it also applies to existing runs. A run that owes an undo stays for the
+   * runtime's `retention.age` at least.
    * @defaultValue the runtime's `retention`, 7 days
    */
   retention?: Duration | "forever" | undefined;

@@ -96,3 +96,49 @@ test("runs that need attention outlast successes until they are dismissed, howev
   expect(await left()).toEqual(["4", "5", "6", "7", "compensation", "saga"]);
   await cluster.close();
 });
+
+test("a short retention spares a run that owes an undo, until an operator has dealt with it or the runtime's age has passed", async () => {
+  const undone: string[] = [];
+  const stepDefaults = { retry: { maximumAttempts: 1 } };
+  const options = { name: "book", version: 1, retention: "1s", stepDefaults } as const;
+  const book = defineWorkflow(options, async (ctx) =>
+    ctx.saga("trip", async (saga) => {
+      const compensate = () => {
+        if (ctx.workflowId === "refused") throw new Error("refused");
+        undone.push(ctx.workflowId);
+      };
+      await saga.step("hotel", () => 1, { compensate });
+      await saga.sleep("1d");
+    }),
+  );
+  const retention = { ageMs: 40_000, endedRunsMax: 100 };
+  const cluster = await NodeCluster.open({ nodes: ["n1"], seed: 1, workflows: [book], retention });
+  const node = cluster.node("n1");
+  const leftAfter = async (ms: number) => {
+    await cluster.scheduler.run({ untilMs: cluster.scheduler.now() + ms });
+    const { runs } = await cluster.wait(node.listRuns({}));
+    return runs.map((run) => `${run.workflowId} ${run.needsLook}`).toSorted();
+  };
+  const cut = ["deleted", "dismissed", "forked", "ignored", "reused"];
+  for (const workflowId of [...cut, "refused", "undone"])
+    await cluster.wait(node.startWorkflow("book", null, { workflowId }));
+  await leftAfter(100);
+  for (const id of cut) await cluster.wait(node.getRun(id).terminate());
+  for (const id of ["refused", "undone"]) await cluster.wait(node.getRun(id).cancel());
+  expect(await leftAfter(12_000)).toEqual(
+    [...cut.map((id) => `${id} saga`), "refused failed"].toSorted(),
+  );
+
+  await cluster.wait(node.getRun("deleted").delete());
+  await cluster.wait(node.getRun("dismissed").dismiss());
+  await cluster.wait(node.getRun("forked").fork({ cancelled: true }));
+  await cluster.wait(
+    node.startWorkflow("book", null, { workflowId: "reused", ifClosed: "startNew" }),
+  );
+  await leftAfter(100);
+  await cluster.wait(node.getRun("reused").cancel());
+  expect(await leftAfter(12_000)).toEqual(["ignored saga", "refused failed", "reused saga"]);
+  expect(undone).toEqual(["undone", "forked", "reused"]);
+  expect(await leftAfter(27_000)).toEqual([]);
+  await cluster.close();
+});

@@ -2,9 +2,11 @@
 import * as fc from "fast-check";
 import { describe, expect, test, vi } from "vitest";
 import { DEDUPE_WINDOW_MS, RETIRE_ROWS_MAX, type Retention } from "../../src/model/base/limits.ts";
+import { UNDOES_UNNAMED } from "../../src/model/commands/call-facts.ts";
 import type { Command } from "../../src/model/commands/command.ts";
 import { historyOf } from "../../src/model/state/state-keys.ts";
 import {
+  attemptFailed,
   Bench,
   checkpoint,
   complete,
@@ -317,7 +319,7 @@ describe.each([undefined, 1e9])("over the limit, with a retention of %s", (reten
   /** Runs that end one after another. In `end`, "F" is a failure and "s" a success. */
   function limited(endedRunsMax: number) {
     const bench = new Bench();
-    const cursors = { keys: new Map(), skipped: 0 };
+    const cursors = { keys: new Map(), skipped: 0, clearedAt: 0 };
     const ids: string[] = [];
     const end = (kinds: string) => {
       for (const kind of kinds) {
@@ -332,8 +334,9 @@ describe.each([undefined, 1e9])("over the limit, with a retention of %s", (reten
 
   test.each([
     { name: "failures outlast later successes", kinds: "FFssss", ids: "F0 F1 s4 s5" },
-    { name: "a flood of failures leaves half", kinds: "sssFFFFF", ids: "s1 s2 F6 F7" },
-    { name: "failures may use free capacity", kinds: "sFFFFF", ids: "s0 F3 F4 F5" },
+    { name: "older successes go before a flood of failures", kinds: "ssssFFF", ids: "s3 F4 F5 F6" },
+    { name: "failures may take all of the limit", kinds: "sFFFFF", ids: "F2 F3 F4 F5" },
+    { name: "failures beyond half go by age", kinds: "sFsFFs", ids: "s2 F3 F4 s5" },
     { name: "old failures yield half", kinds: "FFFFsss", ids: "F2 F3 s5 s6" },
   ])("$name", ({ kinds, ids }) => {
     for (const batches of [[kinds], kinds.split("")]) {
@@ -365,5 +368,83 @@ describe.each([undefined, 1e9])("over the limit, with a retention of %s", (reten
     end("s");
     expect(bench.machine.findRun("F0", 1)).toBeUndefined();
     expect([bench.machine.endedRuns, bench.machine.troubled.failed]).toEqual([1200, 599]);
+  });
+
+  test("the oldest of hundreds of spared runs goes once they take more than half", () => {
+    const { end, left } = limited(1200);
+    end("F".repeat(600) + "s".repeat(601));
+    end("F");
+    expect([left()[0], left()[599]]).toEqual(["F1", "s601"]);
+  });
+});
+
+describe("a run that owes an undo, and whose own retention has expired", () => {
+  const AGE_MS = 1e7;
+
+  /** Runs that end one after another. "O" owes an undo and "e" does not; both expire at once. "s" has no retention of its own. */
+  function owing(endedRunsMax = 1e5) {
+    const bench = new Bench();
+    const cursors = { keys: new Map(), skipped: 0, clearedAt: 0 };
+    const ids: string[] = [];
+    const scan = (at: number) => forget(bench, at, { ageMs: AGE_MS, endedRunsMax }, cursors);
+    const end = (kinds: string) => {
+      for (const kind of kinds) {
+        const run = { workflowId: `${kind}${ids.length}` };
+        const failed = attemptFailed("trip#0/undo#0/step:hotel#0", 1, run);
+        const undo =
+          kind === "O" ? [{ ...failed, call: { undoes: UNDOES_UNNAMED } } as Command] : [];
+        const first = start({ ...run, retentionMs: kind === "s" ? undefined : 2 });
+        bench.apply(ids.push(run.workflowId) * 10, first, ...undo, terminate(run));
+      }
+      scan(ids.length * 10 + 5);
+    };
+    const call = (workflowId: string) => ({
+      workflowId,
+      runNumber: 1,
+      runId: id(1),
+      requestId: id(7),
+    });
+    return { bench, end, scan, call, left: () => ids.filter((one) => bench.machine.findRun(one)) };
+  }
+
+  test("stays for the runtime's age", () => {
+    const { end, scan, left } = owing();
+    end("Oe");
+    scan(10 + AGE_MS - 1);
+    expect(left()).toEqual(["O0"]);
+    scan(10 + AGE_MS);
+    expect(left()).toEqual([]);
+  });
+
+  test("goes if its deletion was interrupted", () => {
+    const { bench, end, scan, call, left } = owing();
+    end("OO");
+    bench.apply(30, { type: "RunDelete", ...call("O0"), held: [], holdsMore: true });
+    scan(30);
+    expect(left()).toEqual(["O1"]);
+  });
+
+  test.each([
+    { name: "outlasts later successes", kinds: "OOssss", ids: "O0 O1 s4 s5" },
+    { name: "outlasts older successes", kinds: "ssssOOO", ids: "s3 O4 O5 O6" },
+    { name: "yields to later successes beyond half", kinds: "OOOOsss", ids: "O2 O3 s5 s6" },
+  ])("over the limit $name", ({ kinds, ids }) => {
+    for (const batches of [[kinds], kinds.split("")]) {
+      const { end, left } = owing(4);
+      for (const batch of batches) end(batch);
+      expect(left().join(" ")).toBe(ids);
+    }
+  });
+
+  test("among hundreds is not read by every scan, holds up no other run, and goes after its dismissal", () => {
+    const { bench, end, scan, call, left } = owing();
+    end(`${"O".repeat(600)}e`);
+    const reads = vi.spyOn(bench.state, "get");
+    end("e");
+    expect(reads.mock.calls.length).toBeLessThan(30);
+    expect(left()).toHaveLength(600);
+    bench.apply(7000, { type: "RunDismiss", ...call("O0"), reason: "" });
+    scan(7000 + 600_000);
+    expect([left().length, left()[0]]).toEqual([599, "O1"]);
   });
 });

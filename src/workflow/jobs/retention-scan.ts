@@ -96,7 +96,7 @@ export class RetentionScan {
   readonly #tasks: TaskGroup;
   readonly #forever: ForeverRuns;
   #troubledForever: { readonly runs: ForeverRuns; readonly until: number } | null = null;
-  readonly #cursors: RetentionCursors = { keys: new Map(), skipped: 0 };
+  readonly #cursors: RetentionCursors = { keys: new Map(), skipped: 0, clearedAt: 0 };
   /** One mark per pause between scans, oldest first. Of those older than the dedupe window, only the newest is needed and kept. */
   readonly #marks: Mark[] = [];
   /** For `deletedAfterMs`: the age of the run that was last deleted early, and the machine time at which it would have expired. */

@@ -19,7 +19,7 @@ export class RetentionCheck {
   /** The machine time at which each retained run has ended, by its key. */
   readonly #ended = new Map<string, number>();
 
-  /** The runs that have needed attention at some time. The limit may take those out of order. */
+  /** The runs that have needed attention at some time. The limit may spare those. */
   readonly #troubled = new Set<string>();
 
   note(effect: Effect, machineTime: number, machine: Machine): void {
@@ -44,13 +44,12 @@ export class RetentionCheck {
     const isOldest = [...this.#ended].every(
       ([key, at]) => at >= (endedAt ?? 0) || this.#troubled.has(key),
     );
-    const isFlood = this.#troubled.size > this.limits.endedRunsMax / 2;
-    const isNext = (this.#troubled.delete(runKey(run)) && isFlood) || isOldest;
-    const isExcess = this.#ended.size > this.limits.endedRunsMax && isNext;
+    const isExcess = this.#ended.size > this.limits.endedRunsMax && isOldest;
     expectRule(isExpired || isExcess, "runs stay for their retention", () => {
       return `${name} is deleted after ${ageMs} ms, as one of ${this.#ended.size} ended runs`;
     });
     this.#ended.delete(runKey(run));
+    this.#troubled.delete(runKey(run));
     this.deleted[isExpired ? "byAge" : "byCount"] += 1;
   }
 }
