@@ -33,16 +33,20 @@ const OVERHEAD_BYTES = 40;
 export const REDACTED = "[redacted]";
 const SECRET_HEADER = /^(?:(?:proxy-)?authorization|cookie|x-api-key)$/i;
 const AUTH_SCHEME = /^(?:(?:bearer|basic|digest|oauth|aws4-\S+) |[\w-]+ \S{16})/i;
-/** A short code, as for the approval of a card, or an id of PayPal. */
-const PAYMENT_CODE = /^(?:[\w-]{1,12}|[A-Z\d]{17})$/;
-const PLAIN_WORDS = /^[A-Za-z][a-z]{0,14}(?: [A-Za-z][a-z]{0,14})*$/;
+/** A short code of capitals and digits, as for the approval of a card, or an id of PayPal. */
+const PAYMENT_CODE = /^(?:[A-Z\d_-]{1,12}|[A-Z\d]{17})$/;
+const WORD = "(?:[A-Z]?[a-z]{1,15}|[A-Z]{1,15})";
+/** Several words, as in the name of a product. A single word could be the value of a cookie. */
+const PHRASE = new RegExp(`^${WORD}(?: ${WORD})+$`);
+/** What follows `Bearer` in a server's refusal: a parameter of its challenge, or words such as `authentication_required`. */
+const NO_TOKEN = String.raw`(?:error|realm|scope|authorization|resource)[a-z_]*=|${WORD}(?:[_-]${WORD})*\.*(?![\w.~+/=-])`;
 /** Names that reveal a set of headers, whatever its field is called. */
 const COMMON_HEADER = /^(?:accept(?:-\w+)?|content-(?:type|length)|user-agent|x-[\w-]+)$/i;
 /** Fewer than a log line loses, because a workflow may need a cursor, or a payment link with a `client_secret`. The text before a credential is the first group. */
 const STORED_CREDENTIALS = [
   /(:\/\/[^\s/:@"]*:)[^\s/?#"]+(?=@)/g,
   /([?&](?:api[-_]?key|(?:access|auth|refresh)_?token|password)=)[^\s&"'\\]+/gi,
-  /\b(Bearer )[\w.~+/=-]{16,}/g,
+  new RegExp(String.raw`\b(Bearer )(?!${NO_TOKEN})[\w.~+/=-]{16,}`, "g"),
 ];
 
 const NO_FIELDS: Uint8Array = new Uint8Array(0);
@@ -303,7 +307,7 @@ export function isCredential(name: unknown, value: unknown, isInHeaders: boolean
   if (typeof text !== "string" || typeof name !== "string" || !SECRET_HEADER.test(name))
     return false;
   if (isInHeaders || name.includes("-")) return true;
-  if (/^cookie$/i.test(name)) return !(text.length <= 100 && PLAIN_WORDS.test(text));
+  if (/^cookie$/i.test(name)) return !(text.length <= 100 && PHRASE.test(text));
   // A payment has an `authorization` too, which its workflow needs in order to void it.
   return name === "authorization"
     ? AUTH_SCHEME.test(text)

@@ -170,6 +170,7 @@ describe("a step that fails", () => {
       posted: { accept: "*/*", payment: { authorization: "auth_1" } },
       links: ["https://pay.test/confirm?token=t1&key=k1", '["http://a.test:80","ada@a.test"]'],
       payment: { authorization: "auth_1" },
+      approvals: [{ Authorization: "831000" }, { Authorization: "AUTH-1234567" }],
       fieldErrors: { authorization: ["Token expired"] },
     };
     const credentials = { request: { authorization: `Bearer ${TOKEN}` } };
@@ -372,6 +373,10 @@ const CARRIERS = [
   { Authorization: "SSWS A1B2" },
   { Authorization: "A1B2".repeat(4) },
   { cookie: "A1B2" },
+  { Authorization: "s3cr3t-A1B2" },
+  { message: "Bearer sk_live_A1B2A1B2A1B2 has expired" },
+  { message: "sent Bearer access_token=A1B2" },
+  { message: 'sent "Bearer abcdefghijklmA1B2=="' },
   { cookie: "session=A1B2" },
   { "X-Api-Key": "A1B2" },
   { url: "postgres://app:A1B2@db/shop" },
@@ -382,6 +387,37 @@ test.each(CARRIERS)("a stored error has no credential of %j", (fields) => {
   const stored = dump(errorOf(failureOf(Object.assign(new Error("no"), fields), true)));
   expect(stored).toContain("[redacted]");
   expect(stored).not.toContain("A1B2");
+});
+
+test.each([
+  { Cookie: "abcdef" },
+  { cookie: "Secret" },
+  { Authorization: "s3cr3t-key12" },
+  { Authorization: "hunter" },
+])("a stored error has no short secret of %j", (fields) => {
+  const stored = errorOf(failureOf(Object.assign(new Error("no"), fields), true));
+  expect(Object.values(stored)).toEqual(["[redacted]"]);
+});
+
+test.each([
+  ["Bearer error=invalid_token", true],
+  ['Bearer error_description="The access token expired"', true],
+  ['Bearer authorization_uri="https://login.test", resource_id="r1"', true],
+  ["Bearer realm=api.example.test", true],
+  ["Bearer authentication_required", true],
+  ["The server answered: Bearer authentication-required.", true],
+  ["Bearer INSUFFICIENT_SCOPE", true],
+  ["Bearer abcdefghijklmnopqrstuvwxyz", false],
+  ["Bearer kQzXwRtYpLmNbVcDfG", false],
+  ["Bearer live_key.abcdefghij", false],
+  ["Bearer errorAbcdefghijklmno=", false],
+])("a stored error keeps the text %j: %s", (text, isKept) => {
+  const error = Object.assign(new Error(text), { headers: { "www-authenticate": text } });
+  const kept = isKept ? text : "Bearer [redacted]";
+  expect(errorOf(failureOf(error, true))).toMatchObject({
+    message: kept,
+    headers: { "www-authenticate": kept },
+  });
 });
 
 describe("an error that a user logs", () => {
