@@ -298,7 +298,16 @@ describe("an exclusive handler that waits", () => {
   };
 
   testAll("only another exclusive handler", {
-    wrong: { "a wait for another exclusive one": waits(true) },
+    wrong: {
+      "a wait for another exclusive one": waits(true),
+      "such a wait, while the function waits for the suggestion": async (ctx) => {
+        let isApproved = false;
+        const handle = async (own: Context) => void (await own.condition(() => isApproved));
+        ctx.onSignal("a", { exclusive: true, handle });
+        ctx.onSignal("b", { exclusive: true, handle: () => void (isApproved = true) });
+        await ctx.condition(() => ctx.history.continueAsNewSuggested);
+      },
+    },
     right: { "a wait for an ordinary one": waits(false), "a timeout": waits(true, "1m") },
   });
 });
@@ -307,8 +316,27 @@ describe("a condition", () => {
   const approved = new Set<string>();
 
   testAll("nothing in the run can make this condition true", {
-    wrong: { "state outside the run": (ctx) => ctx.condition(() => approved.has(ctx.workflowId)) },
+    wrong: {
+      "state outside the run": (ctx) => ctx.condition(() => approved.has(ctx.workflowId)),
+      "a length of the history that was read before": ({ condition, history }) =>
+        condition(() => history.length > 100),
+      "state outside the run, after a wait for the history": async (ctx) => {
+        await ctx.condition(() => ctx.history.length > 100, { timeout: "1s" });
+        await ctx.condition(() => approved.has(ctx.workflowId));
+      },
+    },
     right: {
+      "a wait for the suggestion": (ctx) => ctx.condition(() => ctx.history.continueAsNewSuggested),
+      "a wait for the suggestion of a destructured history": ({ condition, history }) =>
+        condition(() => history.continueAsNewSuggested),
+      "a wait for the history's length": (ctx) => ctx.condition(() => ctx.history.length > 100),
+      "a wait for the history's size in a helper, beside another condition": async (ctx, row) => {
+        const isLarge = () => ctx.history.bytes > 1e6;
+        await Promise.all([
+          ctx.condition(() => row.state === "paid"),
+          ctx.condition(() => isLarge()).then(() => pay(row)),
+        ]);
+      },
       "a wait for the cancellation": (ctx) => ctx.condition(() => false),
       "a branch that makes it true": async (ctx, row) => {
         await Promise.all([

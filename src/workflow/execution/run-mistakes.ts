@@ -2,7 +2,7 @@
 import { isByParent } from "../../machine/children.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { RunExecutor } from "./executor.ts";
-import type { Scope } from "./scope.ts";
+import { handlersAround, type Scope } from "./scope.ts";
 
 const TERMINATED_CHILD =
   "the function ended without waiting for its child, which is terminated; use ctx.runChild or ctx.startWorkflow, or set parentClosePolicy";
@@ -72,10 +72,13 @@ export function checkConditions(executor: RunExecutor): void {
     if (work.type !== "wait" || !/(^|\/)condition#\d+$/.test(key)) return;
     if (keys.length < 10) keys.push(key);
   }
-  if (keys.length > 0 && !conditions.awaitsCancel)
-    executor.inspector
-      .useMistakes()
-      .warn(signals.isLocked ? LOCKED_CONDITION : ENDLESS_CONDITION, { keys });
+  if (keys.length === 0 || conditions.awaitsCancel) return;
+  // A function that waits for its history to grow does not free an exclusive handler that is stuck.
+  const canProceed = (scope: Scope): boolean => !signals.isLocked || handlersAround(scope) > 0;
+  if (conditions.scopesAwaitingHistory().some(canProceed)) return;
+  executor.inspector
+    .useMistakes()
+    .warn(signals.isLocked ? LOCKED_CONDITION : ENDLESS_CONDITION, { keys });
 }
 
 /** Warns if this last event is the end of a parent that has not waited for the run's clean-up. */

@@ -56,12 +56,14 @@ import { checkSignalHandler, handleSignals, waitForCondition, waitForSignal } fr
 /** No method has more than four parameters. */
 type Method = (this: unknown, ...args: [unknown, unknown, unknown, unknown]) => unknown;
 
-const CONTINUATION = Symbol("continuation");
+const EXECUTOR = Symbol("executor");
 /** A function that has destructured `history` waits for this field to change. All runs share the getter, or V8 would make slow objects. */
 const SUGGESTED: PropertyDescriptor = {
   enumerable: true,
-  get(this: { [CONTINUATION]: ContextHost["continuation"] }): boolean {
-    return this[CONTINUATION].isSuggested;
+  get(this: { [EXECUTOR]: ContextHost }): boolean {
+    const executor = this[EXECUTOR];
+    if (executor.state === "evaluating") executor.conditions.historyRead();
+    return executor.continuation.isSuggested;
   },
 };
 
@@ -123,13 +125,14 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   }
 
   get history(): RunHistory {
-    const { consumedThrough, events, continuation } = this.#executor;
+    const { consumedThrough, events, continuation, state } = this.#executor;
+    if (state === "evaluating") this.#executor.conditions.historyRead();
     const size = { length: consumedThrough + 1, bytes: events.historyBytes };
     if (Object.getPrototypeOf(this) !== RunContext.#binding)
       return Object.freeze(
         Object.assign(size, { continueAsNewSuggested: continuation.isSuggested }),
       );
-    Object.defineProperty(size, CONTINUATION, { value: continuation });
+    Object.defineProperty(size, EXECUTOR, { value: this.#executor });
     return Object.freeze(
       Object.defineProperty(size, "continueAsNewSuggested", SUGGESTED),
     ) as RunHistory;

@@ -205,6 +205,8 @@ export function handleSignals(
 interface Condition {
   readonly operation: Operation;
   readonly predicate: () => boolean;
+  /** True if the predicate read `ctx.history` when it was last evaluated. */
+  readsHistory: boolean;
 }
 
 /**
@@ -251,6 +253,8 @@ export function evaluatePredicate(predicate: () => boolean): PredicateAnswer {
 export class Conditions {
   #waiting: Condition[] = [];
   #drained: Operation | null = null;
+  /** The condition whose predicate is running. */
+  #evaluating: Condition | null = null;
 
   /** Resolves in a turn of its own, once the current one has drained and no condition holds. */
   drained(scope: Scope): Promise<unknown> {
@@ -267,7 +271,17 @@ export class Conditions {
 
   /** Adds a condition. It is no longer evaluated once its operation is settled. */
   add(operation: Operation, predicate: () => boolean): void {
-    this.#waiting.push({ operation, predicate });
+    this.#waiting.push({ operation, predicate, readsHistory: false });
+  }
+
+  /** Called when the function reads `ctx.history`. */
+  historyRead(): void {
+    if (this.#evaluating !== null) this.#evaluating.readsHistory = true;
+  }
+
+  /** Returns the scopes of the conditions that depend on the history, which grows even with signals that nothing handles. */
+  scopesAwaitingHistory(): Scope[] {
+    return this.#waiting.flatMap((one) => (one.readsHistory ? one.operation.scope : []));
   }
 
   /** True if each predicate is written to wait for a cancellation, as `() => false` is. Minifiers write `!1`. */
@@ -291,7 +305,10 @@ export class Conditions {
     if (this.#waiting.some(isSettled))
       this.#waiting = this.#waiting.filter((one) => !isSettled(one));
     for (const condition of this.#waiting) {
+      condition.readsHistory = false;
+      this.#evaluating = condition;
       const answer = evaluatePredicate(condition.predicate);
+      this.#evaluating = null;
       if (answer.type === "open") continue;
       this.#waiting = this.#waiting.filter((other) => other !== condition);
       return { operation: condition.operation, answer };
