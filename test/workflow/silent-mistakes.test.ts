@@ -318,8 +318,10 @@ describe("a condition", () => {
   testAll("nothing in the run can make this condition true", {
     wrong: {
       "state outside the run": (ctx) => ctx.condition(() => approved.has(ctx.workflowId)),
-      "a length of the history that was read before": ({ condition, history }) =>
-        condition(() => history.length > 100),
+      "a length of the history that was read before": async (ctx) => {
+        const { history } = ctx;
+        await ctx.condition(() => history.length > 100);
+      },
       "state outside the run, after a wait for the history": async (ctx) => {
         await ctx.condition(() => ctx.history.length > 100, { timeout: "1s" });
         await ctx.condition(() => approved.has(ctx.workflowId));
@@ -327,8 +329,10 @@ describe("a condition", () => {
     },
     right: {
       "a wait for the suggestion": (ctx) => ctx.condition(() => ctx.history.continueAsNewSuggested),
-      "a wait for the suggestion of a destructured history": ({ condition, history }) =>
-        condition(() => history.continueAsNewSuggested),
+      "a wait for the suggestion of a destructured history": async (ctx) => {
+        const { history } = ctx;
+        await ctx.condition(() => history.continueAsNewSuggested);
+      },
       "a wait for the history's length": (ctx) => ctx.condition(() => ctx.history.length > 100),
       "a wait for the history's size in a helper, beside another condition": async (ctx, row) => {
         const isLarge = () => ctx.history.bytes > 1e6;
