@@ -33,11 +33,10 @@ const OVERHEAD_BYTES = 40;
 export const REDACTED = "[redacted]";
 const SECRET_HEADER = /^(?:(?:proxy-)?authorization|cookie|x-api-key)$/i;
 const AUTH_SCHEME = /^(?:(?:bearer|basic|digest|oauth|aws4-\S+) |[\w-]+ \S{16})/i;
-/** A short code of capitals and digits, as for the approval of a card, or an id of PayPal. */
-const PAYMENT_CODE = /^(?:[A-Z\d_-]{1,12}|[A-Z\d]{17})$/;
+/** A short code of capitals and digits, as for the approval of a card, an id of PayPal, or a word such as "approved". */
+const PAYMENT_CODE = /^(?:[A-Z\d_-]{1,12}|[A-Z\d]{17}|[A-Z]?[a-z]{1,12})$/;
 const WORD = "(?:[A-Z]?[a-z]{1,15}|[A-Z]{1,15})";
-/** Several words, as in the name of a product. A single word could be the value of a cookie. */
-const PHRASE = new RegExp(`^${WORD}(?: ${WORD})+$`);
+const PLAIN_WORDS = new RegExp(`^${WORD}(?: ${WORD})*$`);
 /** What follows `Bearer` in a server's refusal: a parameter of its challenge, or words such as `authentication_required`. */
 const NO_TOKEN = String.raw`(?:error|realm|scope|authorization|resource)[a-z_]*=|${WORD}(?:[_-]${WORD})*\.*(?![\w.~+/=-])`;
 /** Names that reveal a set of headers, whatever its field is called. */
@@ -307,7 +306,11 @@ export function isCredential(name: unknown, value: unknown, isInHeaders: boolean
   if (typeof text !== "string" || typeof name !== "string" || !SECRET_HEADER.test(name))
     return false;
   if (isInHeaders || name.includes("-")) return true;
-  if (/^cookie$/i.test(name)) return !(text.length <= 100 && PHRASE.test(text));
+  // A bakery's order has a `cookie` too. Spelt like the header, even a single word may be a secret.
+  if (/^cookie$/i.test(name))
+    return (
+      text.length > 100 || !PLAIN_WORDS.test(text) || (name !== "cookie" && !text.includes(" "))
+    );
   // A payment has an `authorization` too, which its workflow needs in order to void it.
   return name === "authorization"
     ? AUTH_SCHEME.test(text)

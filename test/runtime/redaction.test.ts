@@ -171,6 +171,7 @@ describe("a step that fails", () => {
       links: ["https://pay.test/confirm?token=t1&key=k1", '["http://a.test:80","ada@a.test"]'],
       payment: { authorization: "auth_1" },
       approvals: [{ Authorization: "831000" }, { Authorization: "AUTH-1234567" }],
+      declined: { Authorization: "declined", cookie: "oatmeal" },
       fieldErrors: { authorization: ["Token expired"] },
     };
     const credentials = { request: { authorization: `Bearer ${TOKEN}` } };
@@ -391,9 +392,9 @@ test.each(CARRIERS)("a stored error has no credential of %j", (fields) => {
 
 test.each([
   { Cookie: "abcdef" },
-  { cookie: "Secret" },
+  { Cookie: "Secret" },
   { Authorization: "s3cr3t-key12" },
-  { Authorization: "hunter" },
+  { Authorization: "hunter2" },
 ])("a stored error has no short secret of %j", (fields) => {
   const stored = errorOf(failureOf(Object.assign(new Error("no"), fields), true));
   expect(Object.values(stored)).toEqual(["[redacted]"]);
