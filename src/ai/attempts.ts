@@ -12,9 +12,9 @@ import type { StreamOptions, StreamPart } from "../api/streams.ts";
 import type { RunName } from "../model/state/state-keys.ts";
 import { ANSWER_STREAM, keptFrom } from "./conversation.ts";
 import { callsOf, responseIn } from "./tool-calls.ts";
-import { isRefusal } from "./tools.ts";
+import { CHANGED, isRefusal } from "./tools.ts";
 import type { UiChunk } from "./ui-chunks.ts";
-import { closeToolCalls, readMessage } from "./ui-message.ts";
+import { closeToolCalls, NOT_RUN, readMessage } from "./ui-message.ts";
 
 type Part = UIMessage["parts"][number];
 
@@ -31,7 +31,11 @@ export function attemptOf(id = ""): number {
 export function mayHaveRun(part: Part): boolean {
   if (!("toolCallId" in part) || part.providerExecuted) return false;
   if (part.state === "output-available") return !isRefusal(part.output);
-  return part.state === "output-error" && !part.errorText.endsWith(" did not run.");
+  // The SDK may put the error's name before its message.
+  return (
+    part.state === "output-error" &&
+    ![NOT_RUN, CHANGED].some((text) => part.errorText.endsWith(text))
+  );
 }
 
 /** Returns the ids of the messages whose tool calls are kept in another one. */

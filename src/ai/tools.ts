@@ -74,7 +74,8 @@ const REPEATABLE: StepOptions = { semantics: "atLeastOnce", queue: [] };
 /** Part of the tool's output in workflow code: changing it would change replays. */
 const REFUSED = "A person has refused this call.";
 const REFUSED_AGAIN = "An earlier attempt of this call may have run. Repeating it was refused:";
-const CHANGED = "The tool was changed or removed after this call, which did not run.";
+/** The error of a call that new code can no longer run. Stored chats have this text, so it must not change. */
+export const CHANGED = "The tool was changed or removed after this call, which did not run.";
 const CHANGED_IN_FLIGHT = "The tool was changed or removed during this call, which may have run.";
 const NOT_STORED =
   "The tool ran successfully, but its result could not be stored. Do not repeat this call.";

@@ -12,7 +12,8 @@ import type { UiChunk } from "./ui-chunks.ts";
 
 /** The model reads this in later turns. A tool that was stopped may have had its effect. */
 const NO_RESULT = "The call was interrupted, and its result is unknown.";
-const NOT_RUN = "The call was stopped, and did not run.";
+/** The error of a call that was stopped before it started. Stored chats have this text, so it must not change. */
+export const NOT_RUN = "The call was stopped, and did not run.";
 /** A page does not learn of a decision by another page or by a signal. */
 const NOT_DECIDED = "The call did not run, unless it was approved elsewhere.";
 

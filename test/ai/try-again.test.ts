@@ -226,6 +226,17 @@ describe.each(SDKS)("$name", (sdk) => {
     });
   });
 
+  test.each(["The mail has bounced.", "The mail job did not run."])(
+    "a regenerated answer keeps a tool that has paid and then thrown: %s",
+    async (message) => {
+      const execute = vi.fn(() => Promise.reject(new NonRetryableError(message)));
+      const { page } = await open(sdk, { tool: { execute }, approval: {} });
+      await page.sendMessage({ text: "refund" });
+      await page.regenerate();
+      expect(execute).toHaveBeenCalledTimes(1);
+    },
+  );
+
   test("a store that drops the providers' metadata keeps a payment", async () => {
     const { page, pay, check, store, script } = await open(sdk);
     const { save } = store;
