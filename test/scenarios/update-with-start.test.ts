@@ -1,5 +1,5 @@
 /** Goal: a start and its update take effect together, once, or not at all. Method: workflows that count their steps, in every mode. */
-import { defineWorkflow, update } from "raftwork";
+import { defineWorkflow, UpdateRefusedError, update } from "raftwork";
 import { expect } from "vitest";
 import { z } from "zod";
 import { errorOf } from "../support/promises.ts";
@@ -37,6 +37,27 @@ describeModes(MODES, (mode, test) => {
     for (const updateId of ["a", undefined, "a"])
       expect(await runtime.updateWithStart(checkout, { ...ada, updateId }, "receipt")).toBe("paid");
     expect(await runtime.countRuns()).toBe(2);
+  });
+
+  test("a handler that throws another run's refusal has failed, and is not called again", async () => {
+    const checkout = defineWorkflow({ name: "checkout", version: 1 }, async (ctx) => {
+      const calls = await ctx.replicatedVar("calls", 0);
+      const handle = async (): Promise<never> => {
+        await calls.set(calls.value + 1);
+        throw new UpdateRefusedError({ workflowId: "bank", updateName: "pay", cause: "closed" });
+      };
+      ctx.onUpdate("pay", { handle });
+      await ctx.waitForSignal("close");
+    });
+    await using runtime = await openIn(mode, [checkout]);
+    for (const _round of [1, 2]) {
+      const error = await errorOf(
+        runtime.updateWithStart(checkout, { ...ada, updateId: "1" }, "pay"),
+      );
+      expect(error.code).toBe("ERR_UPDATE_FAILED");
+      expect(error.cause).toBeInstanceOf(UpdateRefusedError);
+    }
+    expect((await runtime.getRun("ada").describe()).variables).toEqual({ calls: 1 });
   });
 
   test("an input that the schema refuses starts no run and terminates none", async () => {

@@ -37,6 +37,8 @@ export interface UpdateHandling {
   /** Calls the user's handler with a context for `scope`, which is new for each update. */
   readonly handle: (scope: Scope, input: unknown) => unknown;
   readonly isExclusive: boolean;
+  /** True if the update has no handler, and `handle` only throws the error that says so. */
+  readonly isMissing?: true;
 }
 
 /** The argument of `ctx.onUpdate`. */
@@ -87,7 +89,7 @@ export async function maybeRefuseFirst(
   if (isKnown()) return;
   const error = handlerNotFound(executor, name);
   const handling = { validate: undefined, handle: () => Promise.reject(error), isExclusive: false };
-  signals.passUpdate(name, handlerOf({ executor, scope }, name, handling));
+  signals.passUpdate(name, handlerOf({ executor, scope }, name, { ...handling, isMissing: true }));
 }
 
 function handlerNotFound({ run, signals }: ContextHost, name: string): HandlerNotFoundError {
@@ -102,7 +104,7 @@ function handlerNotFound({ run, signals }: ContextHost, name: string): HandlerNo
 function handlerOf(
   { executor, scope }: Pick<ScopeOperations, "executor" | "scope">,
   name: string,
-  { validate, handle, isExclusive }: UpdateHandling,
+  { validate, handle, isExclusive, isMissing }: UpdateHandling,
 ): SignalHandler {
   const decision =
     validate && ((received: ReceivedSignal) => decisionOn(executor, received, validate));
@@ -133,9 +135,21 @@ function handlerOf(
       // Create no result if the executor has stopped, or stops here because the handler awaited something that is not a context call.
       if (!executor.isActing()) return NEVER;
       const kept = fork?.keptAnswer(key);
-      return answer(executor, scope, { ...received, outcome: kept ?? outcome }, thrown);
+      const own = refusal !== undefined || isMissing ? outcome : asHandled(outcome);
+      return answer(executor, scope, { ...received, outcome: kept ?? own }, thrown);
     },
   };
+}
+
+/**
+ * Returns the outcome of a handler that has run. Two codes tell apply and the caller that no handler ran, so that the update may be sent
+ * again. A handler's error that has one of them is stored without it. The error's fields have the code too, so the caller still gets it.
+ */
+function asHandled(outcome: Outcome): Outcome {
+  if (outcome.type !== "failure") return outcome;
+  const { code } = outcome.failure;
+  if (code !== "ERR_UPDATE_REFUSED" && code !== "ERR_HANDLER_NOT_FOUND") return outcome;
+  return { type: "failure", failure: { ...outcome.failure, code: "" } };
 }
 
 /** Creates the operation by which the leader validates an update. It resolves with the validator's error, or with undefined. */
