@@ -530,15 +530,23 @@ const ENGINE_CODES: ReadonlySet<string> = new Set<ErrorCode>([
   "ERR_UPGRADE_IN_PROGRESS",
 ]);
 
+/** Codes of errors that report the failure of another run, handler or step. Their causes are in the past, so a retry would meet them again. */
+const REPORTING_CODES: ReadonlySet<string> = new Set<ErrorCode>([
+  "ERR_STEP_FAILED",
+  "ERR_UPDATE_FAILED",
+  "ERR_WORKFLOW_CANCELLED",
+  "ERR_WORKFLOW_FAILED",
+]);
+
 /**
  * True if a step failed because the engine could not serve one of its calls, even if the step wrapped that error. Such an attempt does not
  * count towards the retry limit: leader changes, load and shutdown never fail a run.
  */
 export function isEngineFailure(failure: Failure): boolean {
   for (let at: Failure | null = failure; at !== null; at = at.cause) {
-    // The causes below belong to another run's failure, not to this step.
-    if (at.code === "ERR_WORKFLOW_FAILED") return false;
-    if (ENGINE_CODES.has(at.code)) return true;
+    if (REPORTING_CODES.has(at.code)) return false;
+    // Another library may use the same code. The name cannot tell, because a minifier changes ours.
+    if (ENGINE_CODES.has(at.code) && "retryable" in errorOf(at)) return true;
   }
   return false;
 }
