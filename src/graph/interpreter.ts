@@ -224,7 +224,9 @@ export class Interpreter {
       this.#failure ??= { error };
       const isIdle = (): boolean => this.#running === 0;
       if (waitsForNodes)
-        await this.#ctx.scope("end", (scoped) => scoped.condition(isIdle), { shield: true });
+        await this.#ctx.scope("raftwork:end", (scoped) => scoped.condition(isIdle), {
+          shield: true,
+        });
     }
     if (continued !== null) throw continued;
   }

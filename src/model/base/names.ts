@@ -140,4 +140,4 @@ export type RunStatusName =
   | "continuedAsNew";
 
 /** Matches the keys with which a graph waits for its nodes or their `canStart`. Descriptions hide them, because no user code made them. */
-export const INTERPRETER_WAIT: RegExp = /^(end#\d+\/)?condition(:raftwork[^/]*)?#\d+$/;
+export const INTERPRETER_WAIT: RegExp = /^(raftwork%3Aend#\d+\/)?condition(:raftwork[^/]*)?#\d+$/;
