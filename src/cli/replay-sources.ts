@@ -1,4 +1,5 @@
 /** The sources of `raftwork replay`: a node, the data directory of a stopped node, or recorded histories. Each yields one run at a time. */
+
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { readConfig } from "../config/index.ts";
@@ -7,6 +8,7 @@ import type { RunAnswer, RunsAnswer } from "../http/answers.ts";
 import type { ActiveRun } from "../machine/effects.ts";
 import { Machine } from "../machine/machine.ts";
 import { LIST_RUNS_MAX } from "../model/base/limits.ts";
+import { isEngineKey } from "../model/base/operation-key.ts";
 import type { RunEvent } from "../model/history-event.ts";
 import { parseRecording, RECORDING_TYPE } from "../model/recorded-history.ts";
 import { decodeRunEvents } from "../model/run-record.ts";
@@ -145,7 +147,7 @@ async function nodeRun(client: ApiClient, name: RunName): Promise<SourceRun | nu
 
 /** Omits the keys that the engine uses for the run itself, such as `$timeout`. */
 function keysOf(operations: Iterable<{ readonly key: string }>): string[] {
-  return Array.from(operations, ({ key }) => key).filter((key) => !key.startsWith("$"));
+  return Array.from(operations, ({ key }) => key).filter((key) => !isEngineKey(key));
 }
 
 /** Opens the storage of a stopped node. Returns null if a node has it open. */

@@ -1,4 +1,5 @@
 /** Describes the status of a run in one sentence. The page, the server and the CLI share it. */
+
 import type {
   GraphWait,
   PendingOperation,
@@ -7,6 +8,7 @@ import type {
   StepWait,
 } from "../api/description.ts";
 import { SCHEDULE_WORKFLOW } from "../model/base/names.ts";
+import { isEngineKey } from "../model/base/operation-key.ts";
 import { lengthText, quoted, timesText } from "./format.ts";
 import { operationName, rowName } from "./operation-name.ts";
 
@@ -305,7 +307,7 @@ function runningOf(run: StatusInput, now: number): StatusSummary {
   }
   // Keys that start with `$`, such as the run timeout, are not operations of the workflow function.
   const operations = pendingOperations.filter(
-    ({ key, kind }) => kind === "canStart" || (!key.startsWith("$") && !WRITE_KINDS.has(kind)),
+    ({ key, kind }) => kind === "canStart" || (!isEngineKey(key) && !WRITE_KINDS.has(kind)),
   );
   const [worst] = worstFirst(operations.filter(({ attempt }) => attempt > 0));
   if (worst?.parked !== undefined) {

@@ -5,6 +5,7 @@
  * A history records the start and end of a step, but only the end of a wait. A wait is drawn from the last earlier event in its own or an
  * enclosing scope, which is when the function reached it.
  */
+import { isEngineKey } from "../model/base/operation-key.ts";
 import type { ShownEvent } from "./events.ts";
 import { joined, packLanes, type Span } from "./lanes.ts";
 import { type OperationName, operationName, rowName } from "./operation-name.ts";
@@ -183,13 +184,13 @@ class Drawing {
     if (key === null) return;
     if (type === "Signal") this.#addSignal(event, key);
     else if (type === "Update") this.#startUpdate(key, time);
-    else if (!key.startsWith("$")) this.#addOperation(event, key);
+    else if (!isEngineKey(key)) this.#addOperation(event, key);
   }
 
   /** Adds the pending operations and the updates in progress. */
   addOpen(operations: readonly ShownOperation[], now: number): void {
     for (const operation of operations) {
-      if (!operation.key.startsWith("$")) this.#addPending(operation, now);
+      if (!isEngineKey(operation.key)) this.#addPending(operation, now);
     }
     for (const [key, from] of this.#updates) {
       const { bars } = this.#operation(operationName(key), key);

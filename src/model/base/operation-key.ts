@@ -105,6 +105,14 @@ export function compensatedSaga(key: string): string | undefined {
   return /^(.*\/|)undo#\d+\/step:[^/]*$/.exec(key)?.[1];
 }
 
+/**
+ * True for the key of a row that the engine keeps for the run itself, such as `$timeout` or `$saga:…`. A user's scope may begin with `$`
+ * too, but its count follows before any colon.
+ */
+export function isEngineKey(key: string): boolean {
+  return /^\$[^#]*(?::|$)/.test(key);
+}
+
 /** True for the key of a promise, whose operation stays stored after it is settled. */
 export function isPromiseKey(key: string): boolean {
   return key.startsWith("promise:", key.lastIndexOf("/") + 1);

@@ -20,7 +20,7 @@
 import { CancelledError } from "../../errors/index.ts";
 import { isUnadopted } from "../../machine/adoption.ts";
 import { deferredAfter } from "../../machine/queues.ts";
-import { compensatedSaga } from "../../model/base/operation-key.ts";
+import { compensatedSaga, isEngineKey } from "../../model/base/operation-key.ts";
 import { isInstance } from "../../model/failure.ts";
 import type { RunExecutor } from "./executor.ts";
 import { isHalted } from "./executor-owner.ts";
@@ -167,7 +167,7 @@ export class OpenThrows {
     let isElsewhere = false;
     for (const operation of !isLive && this.isUndecided ? [] : run.pendingOperations()) {
       const { key } = operation;
-      const isOwn = !key.startsWith("$") && !isUnadopted(operation) && !call.fork?.buffers(key);
+      const isOwn = !isEngineKey(key) && !isUnadopted(operation) && !call.fork?.buffers(key);
       if (!isOwn || operations.isCreated(key)) continue;
       if (this.all.size > 0 || this.reopenFor(key)) return key;
       isElsewhere = true;

@@ -34,7 +34,7 @@
  */
 
 import { ContextMisuseError } from "../../errors/index.ts";
-import { operationKey } from "../../model/base/operation-key.ts";
+import { isEngineKey, operationKey } from "../../model/base/operation-key.ts";
 import type { Outcome } from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { decodePayload, encodePayload } from "../../model/values/payload-codec.ts";
@@ -302,12 +302,12 @@ export class Patches {
 
   /**
    * True for an event of an operation that the function has not created, which shows that the run went on without the marker. The engine's
-   * own keys, which start with `$`, other markers, and a fork's kept outcomes do not show that.
+   * own keys, other markers, and a fork's kept outcomes do not show that.
    */
   #isOfOldBranch(event: RunEvent): boolean {
     const { command } = event;
     const { operations, call } = this.#executor;
-    if (!("key" in command) || command.key.startsWith("$") || isPatchKey(command.key)) return false;
+    if (!("key" in command) || isEngineKey(command.key) || isPatchKey(command.key)) return false;
     return !operations.isCreated(command.key) && call.fork?.isKept(event, command.key) !== true;
   }
 

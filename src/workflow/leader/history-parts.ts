@@ -1,7 +1,7 @@
 /** Finds what has filled a history, so that the HistoryLimitError that fails the run can name the cause. */
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { HistoryLimits } from "../../model/base/limits.ts";
-import { parseOperationKey } from "../../model/base/operation-key.ts";
+import { isEngineKey, parseOperationKey } from "../../model/base/operation-key.ts";
 import type { Command } from "../../model/commands/command.ts";
 import { decodeLastEvent } from "../../model/run-record.ts";
 import { historyKey } from "../../model/state/state-keys.ts";
@@ -28,7 +28,7 @@ export function largestPart(run: ActiveRun, limits: HistoryLimits, state: RowSou
 function nameOf(command: Command): string {
   if (command.type === "Signal" || command.type === "Update")
     return `${command.type.toLowerCase()} ${JSON.stringify(command.name)}`;
-  if (!("key" in command) || command.key.startsWith("$")) return command.type;
+  if (!("key" in command) || isEngineKey(command.key)) return command.type;
   const { kind, name } = parseOperationKey(command.key);
   const word = kind === "var" ? "variable" : kind;
   return name ? `${word} ${JSON.stringify(name)}` : word;

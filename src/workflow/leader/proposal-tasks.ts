@@ -5,6 +5,7 @@
 
 import { RaftworkError, UpgradeInProgressError } from "../../errors/index.ts";
 import { LEVELS } from "../../model/base/levels.ts";
+import { isEngineKey } from "../../model/base/operation-key.ts";
 import {
   type Command,
   encodeCommand,
@@ -89,8 +90,8 @@ export function isInOldBranch({ run, executor, progress }: RunSlot, marker: stri
   }
   for (const { key } of run.pendingOperations()) {
     if (call.fork?.buffers(key) === true) continue;
-    // Keys with "$" belong to the engine, such as that of the run's timeout. No code creates them, so they prove nothing.
-    if (!key.startsWith("$") && !operations.isCreated(key)) return true;
+    // No code creates the engine's own keys, such as that of the run's timeout, so they prove nothing.
+    if (!isEngineKey(key) && !operations.isCreated(key)) return true;
   }
   return false;
 }

@@ -7,10 +7,12 @@
  *
  * Only the leader knows the steps. While it has stalled runs, it sends them to the other nodes at each check.
  */
+
 import type { Stall } from "../../api/cluster.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { mayStart, waitingQueueEntry } from "../../machine/queues.ts";
 import { INTERPRETER_WAIT } from "../../model/base/names.ts";
+import { isEngineKey } from "../../model/base/operation-key.ts";
 import { QUEUE_SLOT_KEY } from "../../model/commands/command.ts";
 import type { QueueLimits } from "../../model/commands/queue-commands.ts";
 import { evictedStepsOf } from "./backlog.ts";
@@ -241,7 +243,7 @@ export class QueueWatch {
     const loaded = this.#loaded.get(run);
     const isKnown = loaded?.lastSeq === run.lastSeq;
     const stored = (): string[] =>
-      [...run.pendingOperations()].flatMap(({ key }) => (key.startsWith("$") ? [] : key));
+      [...run.pendingOperations()].flatMap(({ key }) => (isEngineKey(key) ? [] : key));
     for (const key of isKnown ? loaded.keys : [...steps.keys(), ...stored()]) {
       const [child, task] = [run.pending(key)?.child, slot?.tasks.get(key)];
       const step = task?.placement ?? steps.get(key);
