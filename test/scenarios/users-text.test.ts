@@ -269,7 +269,10 @@ const PROGRAMS: Record<string, (text: Text, trial: Trial) => Promise<void>> = {
       name: "shop",
       version: 1,
       onNodeFailure: "deadLetter",
-      nodes: { [text.name]: { flow }, mail: { ...ONCE, run: trial.effect("mail", text.error) } },
+      nodes: {
+        [text.name]: { flow },
+        mail: { ...ONCE, execute: trial.effect("mail", text.error) },
+      },
     } as never);
     const runtime = await trial.open([graph]);
     const input = {
@@ -289,7 +292,7 @@ const PROGRAMS: Record<string, (text: Text, trial: Trial) => Promise<void>> = {
       const mail = ctx.step("mail", trial.effect("mail", text.error), { retry });
       await Promise.all([mail, ctx.condition(() => false)]);
     };
-    const run = (step: StepContext): object => {
+    const execute = (step: StepContext): object => {
       trial.effect("charge")(step);
       return { nextNodes: [{ nodeName: text.name }] };
     };
@@ -297,7 +300,7 @@ const PROGRAMS: Record<string, (text: Text, trial: Trial) => Promise<void>> = {
       name: "shop",
       version: 1,
       start: "charge",
-      nodes: { charge: { run, compensate: () => trial.note("refund") }, [text.name]: { flow } },
+      nodes: { charge: { execute, compensate: () => trial.note("refund") }, [text.name]: { flow } },
     } as never);
     const runtime = await trial.open([graph]);
     const shop = await runtime.startWorkflow("shop", { initialState: {} }, { workflowId: text.id });

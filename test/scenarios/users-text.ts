@@ -30,8 +30,16 @@ export const NEUTRAL: Text = { name: "a", id: "b", reason: "c", error: () => new
 
 /** Left out are names under our own prefix `raftwork:`, and `canStart`: the steps of a flow node of that name are shown as that kind. */
 const NAMES = [
-  ...["undo", "end", "condition", "sleep", "append", "approvals", "retryNode"],
-  ...["$timeout", "undo#0/", "step:charge#0"],
+  "undo",
+  "end",
+  "condition",
+  "sleep",
+  "append",
+  "approvals",
+  "retryNode",
+  "$timeout",
+  "undo#0/",
+  "step:charge#0",
 ];
 
 const IDS = ["schedule:nightly", "nightly/2026-01-01T01:00:00Z", "order/child:pay#0", "$start"];
@@ -148,7 +156,10 @@ export class Trial {
 
   /** Notes whether a call succeeds, or else the code of its error. */
   async call<T>(call: Promise<T>): Promise<T | undefined> {
-    const answer = await call.catch((error: { code?: string }) => void this.note(error.code));
+    const answer = await call.catch((error: { code?: string }) => {
+      this.note(error.code);
+      return undefined;
+    });
     this.note(answer === undefined ? "no answer" : "an answer");
     return answer;
   }
@@ -173,7 +184,7 @@ export class Trial {
         restartedChildren,
       };
       this.note({
-        ...{ status, waitingFor, needsLook, owes, waitingBehind, historyLength },
+        state: { status, waitingFor, needsLook, owes, waitingBehind, historyLength },
         pending: pending.toSorted(),
         variables: Object.values(found.variables),
         ...Object.fromEntries(Object.entries(lists).map(([name, list]) => [name, list?.length])),
