@@ -224,9 +224,7 @@ export class Interpreter {
       this.#failure ??= { error };
       const isIdle = (): boolean => this.#running === 0;
       if (waitsForNodes)
-        await this.#ctx.scope("raftwork:end", (scoped) => scoped.condition(isIdle), {
-          shield: true,
-        });
+        await this.#ctx.scope("raftwork:end", (end) => end.condition(isIdle), { shield: true });
     }
     if (continued !== null) throw continued;
   }
@@ -700,10 +698,9 @@ export class Interpreter {
   #failed(item: Item, node: AnyGraphNode | undefined, error: unknown): void {
     const { nodeName, config } = item.next;
     const reason = error instanceof Error ? error : new Error(String(error));
+    const { rules } = this.#support;
     const isStopped =
-      this.#failure !== null &&
-      this.#support.rules.waitsForCleanUp &&
-      error instanceof CancelledError;
+      this.#failure !== null && rules.waitsForCleanUp && error instanceof CancelledError;
     const isCancelled = isStopped || this.#ctx.abortSignal.aborted;
     const isMissing = node === undefined && !this.#start.keepsDeadLetters;
     if (!isCancelled && this.#support.countEvent("graphNodeFailed") && !isMissing) {
@@ -717,7 +714,8 @@ export class Interpreter {
     item.state = isCancelled ? "cancelled" : "failed";
     item.error = isCancelled ? null : reason.message;
     item.since = this.#ctx.now();
-    if (this.#failure !== null || isCancelled || error instanceof GraphLimitError) {
+    const isOver = this.#startedCount > this.#plan.executionsMax || !rules.countsOwnExecutions;
+    if (this.#failure !== null || isCancelled || (isOver && error instanceof GraphLimitError)) {
       this.#failure ??= { error };
       return;
     }
