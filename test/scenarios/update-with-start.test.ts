@@ -60,6 +60,17 @@ describeModes(MODES, (mode, test) => {
     expect((await runtime.getRun("ada").describe()).variables).toEqual({ calls: 1 });
   });
 
+  test("a handler can refuse its own update", async () => {
+    const checkout = defineWorkflow({ name: "checkout", version: 1 }, async (ctx) => {
+      const refusal = { workflowId: ctx.workflowId, updateName: "pay", cause: "closed" };
+      ctx.onUpdate("pay", { handle: () => Promise.reject(new UpdateRefusedError(refusal)) });
+      await ctx.waitForSignal("close");
+    });
+    await using runtime = await openIn(mode, [checkout]);
+    const error = await errorOf(runtime.updateWithStart(checkout, ada, "pay"));
+    expect(error).toBeInstanceOf(UpdateRefusedError);
+  });
+
   test("an input that the schema refuses starts no run and terminates none", async () => {
     await using runtime = await openIn(mode, [wallet]);
     const replacing = { ...ada, ifRunning: "terminateExisting" } as const;

@@ -135,20 +135,25 @@ function handlerOf(
       // Create no result if the executor has stopped, or stops here because the handler awaited something that is not a context call.
       if (!executor.isActing()) return NEVER;
       const kept = fork?.keptAnswer(key);
-      const own = refusal !== undefined || isMissing ? outcome : asHandled(outcome);
+      const hasRun = refusal === undefined && !isMissing;
+      const own = hasRun ? asHandled(outcome, executor.run.workflowId, name) : outcome;
       return answer(executor, scope, { ...received, outcome: kept ?? own }, thrown);
     },
   };
 }
 
 /**
- * Returns the outcome of a handler that has run. Two codes tell apply and the caller that no handler ran, so that the update may be sent
- * again. A handler's error that has one of them is stored without it. The error's fields have the code too, so the caller still gets it.
+ * Returns the outcome of a handler that has run. Two codes tell apply and the caller that the update was turned away, and may be sent
+ * again. An error that has one of them is stored without it, unless it refuses this very update. The error's fields have the code too, so
+ * the caller still finds it in the cause.
  */
-function asHandled(outcome: Outcome): Outcome {
+function asHandled(outcome: Outcome, workflowId: string, name: string): Outcome {
   if (outcome.type !== "failure") return outcome;
   const { code } = outcome.failure;
   if (code !== "ERR_UPDATE_REFUSED" && code !== "ERR_HANDLER_NOT_FOUND") return outcome;
+  const error = errorOf(outcome.failure);
+  const isOfRun = error instanceof UpdateRefusedError && error.workflowId === workflowId;
+  if (isOfRun && error.updateName === name) return outcome;
   return { type: "failure", failure: { ...outcome.failure, code: "" } };
 }
 
