@@ -181,8 +181,11 @@ const CHECKS: Readonly<Record<string, Check>> = {
         /SagaFailed/.test(JSON.stringify(run.history.at(-1)?.value ?? null));
       const isNode = site.sagas[0] === run.workflowId;
       const isHidden = isNode || hasUncaughtUndoFailure ? run.status !== "failed" : !isThrown;
-      // A run that is cut throws nothing, and needs attention only until a fork has repaired it.
-      if (isHidden && !(isMadeUpFor && facts.isCut(run)))
+      // A run that is cut throws nothing, and needs attention only until a fork has repaired it, or reports the debt in its place.
+      const isPassedOn = forks
+        .slice(1)
+        .some((one) => one.needsLook !== null && facts.owesUndo(one, site.path));
+      if (isHidden && !((isMadeUpFor || isPassedOn) && facts.isCut(run)))
         problems.push(`${site.path} stands, and ${runName(run)} is ${run.status}`);
       if (problems.length === 0 || facts.reportsCut(run)) continue;
       if (!facts.excuses("a fork was blocked before its clean-up", facts.isBlocked(run)))

@@ -98,6 +98,21 @@ test("a query sees a signal that waits behind the validation of an early update"
   expect(await violationsOf(entity, 1)).toEqual([]);
 });
 
+test("a fork that is terminated after a failed compensation leaves the report to its own fork", async () => {
+  const body = [
+    { type: "step", undo: "addCompensation", undoFails: "always" },
+    { type: "step", fails: "untilFork" },
+  ] as const;
+  const saga = { type: "saga", body } as const;
+  const root = { type: "workflow", body: [saga], onDeposit: [], onWithdraw: [] } as const;
+  const actions = [
+    { type: "fork" },
+    { type: "terminate", afterCalls: 1 },
+    { type: "fork" },
+  ] as const;
+  expect(await violationsOf({ type: "program", root, actions, hasOwnNames: true }, 1)).toEqual([]);
+});
+
 slowTest("few programs need an exemption, or have a fork that is refused or blocked", async () => {
   const tally = new Tally();
   for (const seed of ON_ONE_NODE) tally.add(seed, (await outcomeOf(seed)).escapes);
