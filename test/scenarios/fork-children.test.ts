@@ -1,5 +1,11 @@
 /** Goal: a fork takes over the children that were open when its run ended. Method: one node and three, in every mode. */
-import { type ChildOptions, defineQueue, defineWorkflow, type WorkflowDefinition } from "raftwork";
+import {
+  type ChildOptions,
+  defineQueue,
+  defineWorkflow,
+  type WorkflowContext,
+  type WorkflowDefinition,
+} from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
 import { describeModes, MODES, openIn, type ScenarioRuntime, withArchive } from "./modes.ts";
@@ -203,6 +209,34 @@ describeModes(withArchive(MODES), (mode, test) => {
       expect(keys.size).toBe(charges ? 1 : 0);
     });
   }
+
+  test("fork: a child that is resumed while it still cleans up gets afterFailure", async () => {
+    let releases = 0;
+    const stay = defineWorkflow({ name: "stay", version: 1 }, async (ctx) => {
+      try {
+        await ctx.sleep("1d");
+      } finally {
+        const cleanUp = async (scoped: WorkflowContext): Promise<void> => {
+          await scoped.step("release", () => void (releases += 1));
+          await scoped.sleep("1h");
+        };
+        await ctx.scope("leave", cleanUp, { shield: true });
+      }
+    });
+    const trip = defineWorkflow({ name: "trip", version: 1 }, async (ctx) =>
+      ctx.runChild(stay, undefined, { parentClosePolicy: "cancel" }),
+    );
+    await using runtime = await openIn(mode, [trip, stay]);
+    const run = await runtime.startWorkflow(trip);
+    await runtime.sleep("1m");
+    await run.terminate();
+    await runtime.sleep("1m");
+    const before = releases;
+    const fork = await run.fork({ children: "resume", afterFailure: "repeat" });
+    await fork.waitForCompletion();
+    expect(await statusesOf(runtime, "stay")).toEqual(["cancelled", "completed"]);
+    expect(releases).toBeGreaterThan(before);
+  });
 
   test("fork: handles of copied starts keep their generated workflow ids", async () => {
     const sale = defineWorkflow({ name: "sale", version: 1 }, async (ctx) => {

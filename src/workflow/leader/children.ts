@@ -131,7 +131,7 @@ export class ChildAdoptions {
       },
     );
     if (this.#owner.term !== term) return;
-    if (resumed !== null) return this.#propose(slot, { ...command, ...resumed });
+    if (resumed !== null) return this.#propose(slot, { ...command, ...resumed }, afterFailure);
     // An operator may restore the child's history. Until then, each recall logs the error and pauses.
     const child = this.#owner.sends.targetRun({ workflowId, runNumber: null });
     if (child !== undefined) await this.#options.recall(child);
@@ -161,11 +161,12 @@ export class ChildAdoptions {
     }
   }
 
-  #propose(slot: RunSlot, command: Command): void {
+  /** `afterFailure` is the choice for the fork of a resumed child, which is planned again if the child has yet to end. */
+  #propose(slot: RunSlot, command: Command, afterFailure?: AfterFailure): void {
     if (command.type === "ChildAdopt" && this.#mayStopOlderMember(command)) {
       const timer = this.#owner.scheduler.setTimeout(() => {
         this.#timers.delete(timer);
-        this.#propose(slot, command);
+        this.#propose(slot, command, afterFailure);
       }, DELETION_WAIT_MS);
       this.#timers.add(timer);
       return;
@@ -176,8 +177,9 @@ export class ChildAdoptions {
         const { result } = outcome;
         const mustWait = result.type === "ignored" && result.reason === "notReached";
         if (mustWait && result.archived)
-          void this.#proposeAfterRecall(slot, command, result.archived);
-        else if (mustWait && command.type === "ChildAdopt") this.#proposeAfterEnd(slot, command);
+          void this.#proposeAfterRecall(slot, command, result.archived, afterFailure);
+        else if (mustWait && command.type === "ChildAdopt")
+          this.#proposeAfterEnd(slot, command, afterFailure);
         else this.#resolved(slot);
       },
     });
@@ -193,18 +195,23 @@ export class ChildAdoptions {
     return false;
   }
 
-  async #proposeAfterRecall(slot: RunSlot, command: Command, child: RunName): Promise<void> {
+  async #proposeAfterRecall(
+    slot: RunSlot,
+    command: Command,
+    child: RunName,
+    afterFailure?: AfterFailure,
+  ): Promise<void> {
     const { term } = this.#owner;
     await this.#options.recall(child);
-    if (this.#owner.term === term) this.#propose(slot, command);
+    if (this.#owner.term === term) this.#propose(slot, command, afterFailure);
   }
 
-  #proposeAfterEnd(slot: RunSlot, command: ChildAdopt): void {
+  #proposeAfterEnd(slot: RunSlot, command: ChildAdopt, afterFailure?: AfterFailure): void {
     const { workflowId } = command.child;
     const proposeAgain = (): void => {
       if (command.resume === undefined || isResumeCancelled(slot.run, command))
-        this.#propose(slot, command);
-      else void this.#resume(slot, command);
+        this.#propose(slot, command, afterFailure);
+      else void this.#resume(slot, command, afterFailure);
     };
     // A later command of the same batch may have ended the child already, and then no `runEnded` would follow.
     if (this.#options.runs.activeRun(workflowId) === undefined) proposeAgain();
