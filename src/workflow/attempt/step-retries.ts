@@ -51,13 +51,16 @@ export class StepRetries {
   /** Number of attempts that only asked to wait (`RetryAfter`), or that a closing node aborted. They do not raise the backoff. */
   #waits: number;
 
+  /** `attempt` is the first attempt that `decide` will get. */
   constructor(
     { random, logger }: { readonly random: Random; readonly logger: Logger },
-    { key, counted }: Pick<Operation, "key" | "counted">,
+    operation: Pick<Operation, "key" | "countedAt">,
+    attempt: number,
   ) {
+    const counted = operation.countedAt(attempt);
     this.#random = random;
     this.#logger = logger;
-    this.#key = key;
+    this.#key = operation.key;
     this.#attemptsBefore = counted.attemptsBefore;
     this.#uncounted = counted.uncountedAttempts;
     this.#waits = counted.waits;

@@ -323,6 +323,16 @@ export class Operation {
     );
   }
 
+  /**
+   * Returns `counted` for judging an attempt that has started. A fork leaves the number 1 to an attempt that its source may have started.
+   * That attempt does not count, because a fork gives a step a fresh set of attempts.
+   */
+  countedAt(attempt: number): StepCount {
+    const { work, counted } = this;
+    const followsSource = work.type === "step" && work.mayHaveRun === true && attempt > 1;
+    return followsSource && !this.hasFailedAttempt ? { ...counted, attemptsBefore: 1 } : counted;
+  }
+
   get hasFailedAttempt(): boolean {
     return (this.#count?.newestFailed ?? 0) > 0;
   }
@@ -342,7 +352,7 @@ export class Operation {
 
   /** Records a failed attempt that will be retried. */
   attemptFailed({ attempt, failure }: { attempt: number; failure: Failure }): void {
-    const { counted } = this;
+    const counted = this.countedAt(attempt);
     const uncountedAttempts = counted.uncountedAttempts + (isUncounted(failure) ? 1 : 0);
     const waits = counted.waits + (isWait(failure) ? 1 : 0);
     this.#count = {

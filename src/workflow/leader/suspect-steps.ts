@@ -71,7 +71,7 @@ export class SuspectSteps {
     const survived = (): void => {
       // Its worker has refused the attempt, which waits for another.
       if (!task.currentAttempt) return;
-      const { attemptsBefore, uncountedAttempts } = task.operation.counted;
+      const { attemptsBefore, uncountedAttempts } = task.operation.countedAt(attempt);
       const isAllowed =
         attempt - attemptsBefore - uncountedAttempts <= settings.policy.maximumAttempts;
       const resets = isAllowed && owner.knownLevel >= LEVELS.survivedAttempts;

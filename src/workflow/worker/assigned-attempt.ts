@@ -305,7 +305,7 @@ export class AssignedAttempt implements AttemptOwner {
   #decide(operation: Operation, { run, work }: Started, error: unknown): ReportedEnd {
     const { attempt } = this.assignment;
     const failure = failureOf(error, this.#options.dependencies.redactErrors);
-    const retries = new StepRetries(this.#options.dependencies, operation);
+    const retries = new StepRetries(this.#options.dependencies, operation, attempt);
     const elapsedMs = this.#elapsedMs();
     const decision = retries.decide(work, { run, attempt, error, failure, elapsedMs });
     if (decision.type === "fail") return this.#failed(operation, error);
