@@ -478,7 +478,7 @@ export interface ForkOptions extends CallOptions {
   queued?: boolean | undefined;
   /**
    * Whether the new run is cancelled from its start, so that it only cleans up and undoes its sagas. For a run that was terminated, timed
-   * out or filled its history.
+   * out or filled its history. The limit of a full history must be raised first.
    * @defaultValue false
    */
   cancelled?: boolean | undefined;

@@ -78,7 +78,7 @@ import {
   isRepaired,
   relativesOf,
 } from "./fork-relatives.ts";
-import { sagaOf } from "./fork-undo.ts";
+import { checkCapacity, sagaOf } from "./fork-undo.ts";
 
 /** A fork call in progress on this node. Later forks of its source's ancestors and descendants wait for it. */
 export interface PendingFork {
@@ -342,6 +342,7 @@ async function readSource(
       found: `a run that is ${status}`,
     });
   }
+  if (cancelled && isFull) checkCapacity(found, parts.historyLimits);
   const before = isFull ? read.slice(0, -1) : read;
   const all = status === found.status ? read : [...before, terminationAt(before.length)];
   const events = rulesOf(start.rules).recordsCalls ? all : withGuessedFacts(all, start);

@@ -5,6 +5,8 @@
  * A step's own compensation records which step it undoes. An *added* compensation (`addCompensation`) does not, so it is matched by name.
  */
 import { ForkRefusedError } from "../../errors/index.ts";
+import type { RunView } from "../../machine/run-view.ts";
+import { type HistoryLimits, historyLimitStatus } from "../../model/base/limits.ts";
 import { isChildKey, pathsAround, scopeOfKey } from "../../model/base/operation-key.ts";
 import { UNDOES_EARLIER, UNDOES_UNNAMED } from "../../model/commands/call-facts.ts";
 import { type EventSummary, hasFailed, isCompensation, isEffect, nameOf } from "./fork-events.ts";
@@ -96,6 +98,22 @@ function undoneByAdded(added: EventSummary[], own: EventSummary[]): string[] | n
   // A child is matched only by name, never by counting, because a wrong match would repeat a whole workflow.
   const hasChild = effects.some((key) => isChildKey(key) && !isNamed(key));
   return total >= effects.length && !hasChild ? effects : null;
+}
+
+/**
+ * Refuses a cancelled fork of a full history while the limits leave no room for an outcome. Each such fork would run the first compensation,
+ * and fail to record it.
+ */
+export function checkCapacity(source: RunView, limits: HistoryLimits): void {
+  const { workflowId, historyLength, historyBytes } = source;
+  // The fork has a Resume and a Cancel in place of the source's end, whose error is about as large as they and an outcome are.
+  const size = { historyLength: historyLength + 1, historyBytes };
+  if (historyLimitStatus(size, limits, 0) !== "full") return;
+  const expected = "with `cancelled` to have room in its history for the clean-up";
+  const found =
+    `${historyLength} events and ${historyBytes} bytes. Raise historyEventsMax (${limits.historyEventsMax}) ` +
+    `or historyBytesMax (${limits.historyBytesMax}) on every node, and fork the run again`;
+  throw new ForkRefusedError({ workflowId, index: historyLength - 1, expected, found });
 }
 
 function keysOf(events: readonly EventSummary[]): string[] {
