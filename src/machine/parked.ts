@@ -13,6 +13,7 @@
  *
  * No event shows that a saga is open. So it has a `$saga:` row from when it may have something to undo until the leader removes the row.
  */
+import { pathsAround, scopeOfKey } from "../model/base/operation-key.ts";
 import { type Checkpoint, OPEN_SAGA_PREFIX, type StepSettled } from "../model/commands/command.ts";
 import { decodeOperationRecord, type OperationRecord } from "../model/run-record.ts";
 import { operationStateKey } from "../model/state/state-keys.ts";
@@ -77,6 +78,22 @@ export function noteLeft(run: MachineRun, left: string[], started: readonly stri
   const cut = started.filter((key) => scopes.some((path) => key.startsWith(path)));
   const keys = new Set([...(run.leftParked ?? []), ...left.toSorted(), ...cut.toSorted()]);
   run.leftParked = [...keys].slice(0, LEFT_PARKED_MAX);
+}
+
+/**
+ * Returns the steps of open sagas whose row is only a not-started note (workflow/leader/step-start.ts). A fork need not repeat them to undo
+ * them. After a restart such a row has no `progress`, so only the values in it may decide.
+ */
+export function waitingStepsOf(run: MachineRun): string[] {
+  const isOpen = (path: string): boolean =>
+    run.pending(`${OPEN_SAGA_PREFIX}${path}undo#0/`) !== undefined;
+  const keys: string[] = [];
+  for (const { key, attempt, progress } of run.pendingOperations()) {
+    const isStep = key.startsWith("step:", scopeOfKey(key).length);
+    const hasStarted = attempt > 0 || progress?.startedAttempt || progress?.hasHeartbeat;
+    if (isStep && !hasStarted && pathsAround(key).some(isOpen)) keys.push(key);
+  }
+  return keys.sort();
 }
 
 /**

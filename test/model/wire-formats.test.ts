@@ -392,6 +392,7 @@ describe("records", () => {
   const run = fc.oneof(
     alone,
     fc.tuple(alone, forkedTo).map(([one, to]) => ({ ...one, forkedTo: to })),
+    alone.map((one) => ({ ...one, waitingSteps: ["order#0/step:charge#0"] })),
   );
   const pending = {
     deadline: fc.option(anyNumber),

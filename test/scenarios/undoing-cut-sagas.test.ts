@@ -6,6 +6,7 @@ import { defineGraph, defineQueue, defineWorkflow, WorkflowRuntime } from "raftw
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { temporaryDirectory } from "../support/directories.ts";
+import { openIn } from "./modes.ts";
 
 const orders = defineQueue({ name: "orders", concurrency: 10 });
 const bank = defineQueue({ name: "bank", rate: { limit: 1, per: "10s" } });
@@ -99,6 +100,147 @@ test("an order that only waited at the cut is not charged when its fork is cance
   await runtime.sleep("10m");
   expect(calls).toEqual(["a"]);
   expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+});
+
+describe.each(["the leader", "a worker"])("a charge in flight at the cut runs on %s", (where) => {
+  const three = { client: "leader", restart: "all", replay: "onEviction", seed: 1, kills: false };
+  const mode = { replay: "onEviction", cluster: where === "a worker" ? three : null };
+  test.each([1, 2, 3])("and has all its %d attempts in the fork", async (maximumAttempts) => {
+    const attempts = [];
+    let isForked = false;
+    const charge = ({ attempt }) => {
+      if (!isForked) return new Promise(() => {});
+      attempts.push(attempt);
+      throw Object.assign(new Error("busy"), { status: 503 });
+    };
+    const runOn = where === "a worker" ? "others" : "leader";
+    const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) =>
+      ctx.saga("order", (saga) =>
+        saga.step("charge", charge, { compensate() {}, retry: { maximumAttempts }, runOn }),
+      ),
+    );
+    await using runtime = await openIn(mode, [order], { stepGrace: 0 });
+    const run = await runtime.startWorkflow(order);
+    await runtime.sleep("1s");
+    await run.terminate();
+    isForked = true;
+    const fork = await run.fork();
+    await expect(fork.waitForCompletion()).rejects.toThrow("busy");
+    expect(attempts).toEqual([2, 3, 4].slice(0, maximumAttempts));
+    expect((await fork.describe()).leftParked).toEqual(["order#0/step:charge#0"]);
+  });
+});
+
+describe("a charge that has only waited at the cut", () => {
+  const WAITS = {
+    "a step queue": { queue: defineQueue({ name: "till", concurrency: 1 }) },
+    "a rate": { queue: defineQueue({ name: "slow", rate: { limit: 1, per: "1h" } }) },
+    "a worker": { runOn: { label: "bank" } },
+    "the end of a pause": {},
+  };
+
+  /** Starts an order whose charge waits for the run "holder", and cuts it off. A charge that starts never answers the first time. */
+  async function cut({ wait = "a step queue", end = "a termination", isGraph, crashes } = {}) {
+    const log = [];
+    const options = WAITS[wait];
+    const reserve = { execute() {}, compensate: () => void log.push("release") };
+    const execute = () => (log.push("charge") === 1 ? new Promise(() => {}) : {});
+    const compensate = () => void log.push("refund");
+    const named = { name: "order", version: 1, queue: orders };
+    const nodes = {
+      reserve: { ...reserve, execute: (ctx) => ({ nextNodes: [ctx.next("charge")] }) },
+      charge: { execute, compensate, ...options },
+    };
+    const order = isGraph
+      ? defineGraph({ ...named, start: "reserve", nodes })
+      : defineWorkflow(named, async (ctx) =>
+          ctx.saga("order", async (saga) => {
+            await saga.step("reserve", () => runtime.sleep("2s"), {
+              compensate: reserve.compensate,
+            });
+            await saga.step("charge", execute, { compensate, ...options });
+          }),
+        );
+    const holder = defineWorkflow({ name: "holder", version: 1 }, async (ctx) =>
+      ctx.step("hold", () => new Promise(() => {}), options),
+    );
+    const runtime = await TestRuntime.open({ workflows: [order, holder], stepGrace: 0 });
+    onTestFinished(() => runtime.close());
+    await runtime.startWorkflow(holder, null, { workflowId: "holder" });
+    const runTimeout = end === "a timeout" ? "1m" : undefined;
+    const run = await runtime.startWorkflow(order, { initialState: {} }, { runTimeout });
+    await runtime.sleep("1s");
+    if (wait === "the end of a pause") await run.pause();
+    await runtime.sleep("5s");
+    if (crashes) await runtime.restart();
+    await runtime.sleep("1m");
+    if (end === "a termination") await run.terminate();
+    const free = () => runtime.getRun("holder").terminate();
+    const undo = async (last) => {
+      const fork = await last.fork({ cancelled: true });
+      if (crashes) await runtime.restart();
+      await runtime.sleep("2h");
+      expect(await fork.describe()).toMatchObject({ status: "cancelled", needsLook: null });
+      return log;
+    };
+    return { runtime, run, log, free, undo };
+  }
+
+  test.each([
+    ...Object.keys(WAITS).map((wait) => ({ wait })),
+    { wait: "a step queue", end: "a timeout" },
+    { wait: "a rate", crashes: true },
+    { wait: "a step queue", isGraph: true },
+  ])("is not made by a fork that starts cancelled: %j", async (how) => {
+    const { run, free, undo } = await cut(how);
+    await free();
+    expect(await undo(run)).toEqual(["release"]);
+  });
+
+  test("is not made by a fork that is cancelled while it still waits", async () => {
+    const { runtime, run, log, free } = await cut();
+    const fork = await run.fork();
+    await runtime.sleep("1s");
+    await fork.cancel();
+    await free();
+    await runtime.sleep("1h");
+    expect(log).toEqual(["release"]);
+    expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+  });
+
+  test.each([true, false])("is not made by the fork of a fork (queued: %s)", async (queued) => {
+    const { runtime, run, free, undo } = await cut();
+    await runtime.getQueue("orders").pause();
+    const fork = await run.fork({ queued });
+    await runtime.sleep("1s");
+    await fork.terminate();
+    await free();
+    expect(await undo(fork)).toEqual(["release"]);
+  });
+
+  test.each([true, false])("is refunded if a fork has started it (at once: %s)", async (isFree) => {
+    const { runtime, run, free, undo } = await cut();
+    if (isFree) await free();
+    const fork = await run.fork();
+    await runtime.sleep("1s");
+    if (!isFree) await free();
+    await runtime.sleep("1s");
+    await fork.terminate();
+    expect(await undo(fork)).toEqual(["charge", "charge", "refund", "release"]);
+  });
+
+  test("is refunded if a fork has started it just before a crash and a cancel", async () => {
+    const { runtime, run, log, free } = await cut();
+    await free();
+    const fork = await run.fork();
+    await runtime.sleep("1s");
+    await runtime.getQueue("till").pause();
+    await runtime.restart();
+    await fork.cancel();
+    await runtime.getQueue("till").resume();
+    await runtime.sleep("1h");
+    expect(log).toEqual(["charge", "charge", "refund", "release"]);
+  });
 });
 
 describe.each([
@@ -201,6 +343,45 @@ test.each([true, false])(
     expect(await runtime.countNeedsLook()).toMatchObject({ saga: 0 });
   },
 );
+
+test.each([
+  ["historyEventsMax", 30],
+  ["historyBytesMax", 3000],
+])("a cancelled fork of a full history is refused until %s is raised", async (option, limit) => {
+  const log = [];
+  const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) =>
+    ctx.saga("order", async (saga) => {
+      const step = (name, options) =>
+        saga.step(name, () => void log.push(name), {
+          compensate: () => void log.push(`undo ${name}`),
+          ...options,
+        });
+      await step("reserve");
+      await step("charge");
+      const poll = async () => {
+        for (;;) await saga.sleep(1);
+      };
+      await Promise.all([step("ship", { runOn: { label: "store" } }), poll()]);
+    }),
+  );
+  const options = { dataDir: temporaryDirectory(), workflows: [order], logLevel: "silent" };
+  const small = await WorkflowRuntime.open({ ...options, [option]: limit });
+  onTestFinished(() => small.close());
+  await expect(small.runWorkflow(order, null, { workflowId: "a" })).rejects.toThrow("history");
+  await expect(small.getRun("a").fork({ cancelled: true })).rejects.toMatchObject({
+    code: "ERR_FORK_REFUSED",
+    message: expect.stringMatching(`Raise .*${option}`),
+  });
+  await small.close();
+  await using runtime = await WorkflowRuntime.open({
+    ...options,
+    [option]: 2 * limit,
+    labels: ["store"],
+  });
+  const fork = await runtime.getRun("a").fork({ cancelled: true });
+  await expect(fork.waitForCompletion()).rejects.toThrow("cancelled");
+  expect(log).toEqual(["reserve", "charge", "undo charge", "undo reserve"]);
+});
 
 test("a run that has failed on the full history of another is forked at that call", async () => {
   const inbox = defineWorkflow({ name: "inbox", version: 1 }, async (ctx) => ctx.sleep("1d"));

@@ -53,8 +53,8 @@ export class ForkMemory {
     reason: "the run before this fork undid it",
   });
   /**
-   * Keys of the steps that a kept answer has stopped. Kept events are committed with the fork, so no leader has started those steps. A new
-   * leader would otherwise run them to get a result for their compensations.
+   * Keys of the steps that no leader starts without a record: those that a kept answer has stopped, which is committed with the fork, and
+   * those that had only waited in the source. A new leader would otherwise run them to get a result for their compensations.
    */
   readonly neverStarted: Set<string> = new Set();
   /** The update handlers in progress that may have to be stopped, by the paths of their scopes. */
@@ -74,6 +74,7 @@ export class ForkMemory {
   readonly #warned = new Set<string>();
   readonly #owners: ForkOrigin["dice"];
   readonly #interrupted: ReadonlySet<string>;
+  readonly #waiting: ReadonlySet<string>;
   /** The kept outcomes that wait for their operations, by key. A child run has two: its start and its end. */
   readonly #buffered = new Map<string, RunEvent[]>();
   /** Keys of the buffered outcomes whose operations may be pending, so that `take` need not search all of `#buffered` after each turn. */
@@ -91,6 +92,7 @@ export class ForkMemory {
     this.#owners = origin.dice;
     this.copiedThrough = origin.copiedThrough;
     this.#interrupted = new Set(inherited.interrupted);
+    this.#waiting = new Set(inherited.waitingSteps);
   }
 
   /** The source has done work that the function has not reached, perhaps for any message up to this seq; -1 if there is none. */
@@ -233,7 +235,11 @@ export class ForkMemory {
     // A step that was pending in the source may have started without a record. An atMostOnce step cannot: all its starts are recorded.
     const before = Math.max(startedBefore, work.settings.isAtMostOnce ? 0 : pendingBefore);
     const wasPending = consumedThrough < before && !isRenewed;
-    const mayHaveRun = wasPending || this.#interrupted.has(key);
+    // The source's note proves that a step only waited if a cancellation would wait for the step. Any other starts while its note stands.
+    const isProven = work.inSaga !== undefined && work.settings.cancellation !== "try";
+    const hasOnlyWaited = isProven && this.#waiting.has(key);
+    const mayHaveRun = (wasPending && !hasOnlyWaited) || this.#interrupted.has(key);
+    if (hasOnlyWaited && !mayHaveRun) this.neverStarted.add(key);
     return { ...options, work: { ...work, keyRunId: owner, mayHaveRun } };
   }
 

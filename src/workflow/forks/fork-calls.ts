@@ -654,6 +654,7 @@ function inheritance(planned: PlannedFork): ForkInheritance {
     keptKeys: keepsKeys ? plan.keptKeys.filter((key) => !renewed.has(key)) : [],
     restartedChildren: planned.restartedChildren,
     pendingBefore: keepsKeys ? pendingBefore(planned) : undefined,
+    waitingSteps: keepsKeys ? waitingSteps(planned) : undefined,
     keyOwners: [
       ...(keepsKeys ? owners.filter(({ path }) => !renewed.has(path)) : []),
       ...plan.renewed
@@ -663,6 +664,14 @@ function inheritance(planned: PlannedFork): ForkInheritance {
     interrupted: [...new Set([...(before?.interrupted ?? []), ...unknown])],
     startedBefore: startedBefore(planned),
   };
+}
+
+/** Returns the steps that had only waited in the source, or in a run before it. A fork records the start of each such step. */
+function waitingSteps({ run, start, events }: PlannedFork): string[] {
+  const steps = new Set(start.forkedFrom?.inherited?.waitingSteps);
+  for (const key of [...(run.startedSteps ?? []), ...events.map(({ key }) => key)])
+    steps.delete(key);
+  return [...new Set([...steps, ...(run.waitingSteps ?? [])])];
 }
 
 /**

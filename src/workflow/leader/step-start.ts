@@ -3,7 +3,7 @@
  *
  * A first attempt usually starts without a record, so a step without a row in the state may have run. Two records say more. A *start
  * record* is committed before any later attempt, and before every attempt of an `atMostOnce` step. A *not-started note* says that the step
- * has only waited.
+ * has only waited. If a run is cut off, its end lists the noted steps of its sagas, and its forks know that they have not started.
  */
 import type { PendingOperation } from "../../machine/effects.ts";
 import type { Command, StepAttemptStarted } from "../../model/commands/command.ts";
@@ -54,6 +54,18 @@ export function wasCutOff({ run }: RunSlot, operation: Operation): boolean {
   if (work.type !== "step" || !work.mayHaveRun || !work.keyRunId) return false;
   if (work.undoes !== undefined || !operation.outlivesCancel) return false;
   return scope.saga !== null && run.pending(scope.saga.outermost.rowKey) !== undefined;
+}
+
+/**
+ * A first attempt usually runs without a record, but its start must be committed first for:
+ * - A step with a not-started note, if a cancellation would wait for it. Should a crash leave the note in place, the next leader would end
+ *   the step as never started, although it may have taken effect.
+ * - A step that had only waited in the source of its fork, for the same reason.
+ * - A step of a failed saga, such as a compensation. A marker added by newer code must see that the saga is being undone.
+ */
+export function needsFirstRecord({ slot, operation }: Task, isNoted: boolean): boolean {
+  if (slot.executor?.call.fork?.neverStarted.has(operation.key)) return true;
+  return isNoted ? operation.outlivesCancel : operation.scope.saga?.isLeft === true;
 }
 
 /** Details of the heartbeat that marks a step as not started. */
