@@ -50,7 +50,7 @@ export function settlingEvent(
   return { type: "Checkpoint", workflowId, runId, key, outcome, call, unparkedBy: "operator" };
 }
 
-/** Maximum number of keys in `leftParked`. It is small because each new key rewrites the run's record with all the others. */
+/** Maximum number of steps in `leftParked`. It is small because each new key rewrites the run's record with all the others. */
 export const LEFT_PARKED_MAX = 100;
 
 /**
@@ -70,14 +70,22 @@ export function noteGivenUp(
 
 /**
  * Adds the parked steps and open sagas of an ending run to `leftParked`, with those of the `started` steps that are inside such a saga. In
- * `left`, a saga is its path followed by `undo#0/`.
+ * `left`, a saga is its path followed by `undo#0/`. A fork undoes a running step only in a listed saga, so `hasAllSagas` exempts them from
+ * the limit. Older replay rules do not allow that.
  */
-export function noteLeft(run: MachineRun, left: string[], started: readonly string[] = []): void {
-  const sagas = left.filter((key) => key.endsWith("/")).slice(0, LEFT_PARKED_MAX);
-  const scopes = sagas.map((path) => path.slice(0, -"undo#0/".length));
-  const cut = started.filter((key) => scopes.some((path) => key.startsWith(path)));
+export function noteLeft(
+  run: MachineRun,
+  left: string[],
+  started: readonly string[] = [],
+  hasAllSagas = false,
+): void {
+  const isSaga = (key: string): boolean => key.endsWith("/");
+  const sagas = left.filter(isSaga).slice(0, hasAllSagas ? Infinity : LEFT_PARKED_MAX);
+  const scopes = new Set(sagas.map((path) => path.slice(0, -"undo#0/".length)));
+  const cut = started.filter((key) => pathsAround(key).some((path) => scopes.has(path)));
   const keys = new Set([...(run.leftParked ?? []), ...left.toSorted(), ...cut.toSorted()]);
-  run.leftParked = [...keys].slice(0, LEFT_PARKED_MAX);
+  let capacity = LEFT_PARKED_MAX;
+  run.leftParked = [...keys].filter((key) => (hasAllSagas && isSaga(key)) || (capacity -= 1) >= 0);
 }
 
 /**

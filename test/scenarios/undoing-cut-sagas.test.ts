@@ -399,3 +399,25 @@ test("a run that has failed on the full history of another is forked at that cal
   await runtime.startWorkflow(inbox, null, anew);
   await expect((await runtime.getRun("a").fork()).waitForCompletion()).resolves.toBeUndefined();
 });
+
+test("a cancelled fork refunds the charges in flight of 150 sagas in one run", async () => {
+  const charged = new Set();
+  const charge = ({ idempotencyKey }) =>
+    charged.has(idempotencyKey) ? idempotencyKey : new Promise(() => charged.add(idempotencyKey));
+  const pay = async (saga) => {
+    await saga.step("reserve", () => {}, { compensate() {} });
+    await saga.step("charge", charge, { compensate: (key) => void charged.delete(key) });
+  };
+  const batch = defineWorkflow({ name: "batch", version: 1 }, async (ctx) =>
+    Promise.all(Array.from({ length: 150 }, () => ctx.saga("order", pay))),
+  );
+  await using runtime = await TestRuntime.open({ workflows: [batch], stepGrace: 0 });
+  const run = await runtime.startWorkflow(batch);
+  await runtime.sleep("10s");
+  expect(charged.size).toBe(150);
+  await run.terminate();
+  await run.fork({ cancelled: true });
+  await runtime.sleep("5m");
+  expect(charged.size).toBe(0);
+  expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+});
