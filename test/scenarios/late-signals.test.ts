@@ -217,3 +217,15 @@ test("the next run has the options of the late start, also if a workflow has mad
   expect(await runtime.newest()).toMatchObject({ runNumber: 2, memo: { by: "us" } });
   expect(booked).toEqual(["a", "b"]);
 });
+
+test("a fork of the completed run does not book what the next run has booked", async () => {
+  const booked = [];
+  await using runtime = await open(cartOf((item) => booked.push(item)));
+  await returnedCart(runtime);
+  await addTo(runtime, "b");
+  await runtime.newest();
+  await runtime.getRun("cart", { runNumber: 1 }).fork({ from: "signal:add#1", workflowId: "copy" });
+  await runtime.newest();
+  expect(booked).toEqual(["a", "b"]);
+  expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+});

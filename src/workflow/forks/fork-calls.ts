@@ -328,8 +328,9 @@ async function readSource(
   parts: GroupParts,
 ): Promise<Pick<PlannedFork, "run" | "start" | "events"> & Pick<RunView, "status">> {
   const { start, events: read } = await readSourceHistory(found, parts.reader);
-  const failure = found.status === "failed" ? read.at(-1)?.failure : null;
-  const error = failure && errorOf(failure);
+  const last = read.at(-1);
+  // In a history of an earlier release, only the workflow id tells this error from another run's that the function has thrown.
+  const error = last?.isFull && last.failure && errorOf(last.failure);
   const isFull = error instanceof HistoryLimitError && error.workflowId === found.workflowId;
   const run: RunView = isFull ? { ...found, status: "terminated" } : found;
   const { status } = workflowId === run.workflowId ? asReplaced(run, parts) : run;

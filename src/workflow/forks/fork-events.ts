@@ -13,6 +13,7 @@ import {
   type Failure,
   type RunStart,
 } from "../../model/commands/command.ts";
+import { isFullHistory } from "../../model/commands/run-commands.ts";
 import { attemptsIn, isGivenUp, isUnanswered } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { isUndefinedPayload } from "../../model/values/payload-codec.ts";
@@ -63,6 +64,10 @@ export interface EventSummary {
   readonly outcome: string | null;
   /** For a Cancel, the seq from which a pause or a continue-as-new had deferred the events. */
   readonly heldFrom: number | undefined;
+  /** For a RunComplete, the seqs of the signals that have gone to the next run. */
+  readonly passed: readonly number[] | undefined;
+  /** True for a RunFail by which the leader has ended a full history. */
+  readonly isFull: boolean;
   /** Name of a signal or an update; otherwise empty. */
   readonly name: string;
   /** The request id of an Update or UpdateCompleted as a string, which pairs the two events; otherwise empty. */
@@ -121,6 +126,8 @@ export function summarize(
     ...failedAttemptIn(command),
     outcome: outcomeIn(command),
     heldFrom: type === "Cancel" ? command.heldFrom : undefined,
+    passed: type === "RunComplete" ? command.passed : undefined,
+    isFull: isFullHistory(command),
     name: command.type === "Signal" || command.type === "Update" ? command.name : "",
     request: isUpdate ? command.requestId.join() : "",
     updateId: command.type === "Update" ? command.requestId : null,

@@ -281,8 +281,10 @@ function keptEvents(
   );
   let hasDropped = false;
   let hasDroppedUpdate = false;
+  const passed = new Set(events.at(-1)?.passed);
   for (const event of events) {
     const { seq, type, key, outcome } = event;
+    if (passed.has(seq)) continue;
     let isKept = seq < place || keeps(event) || answers.has(event);
     // The keys of validations count the updates. After a dropped update, a kept refusal would hit the wrong update.
     isKept ||= refusals.has(event) && keepSignals && !hasDroppedUpdate;
