@@ -61,6 +61,15 @@ test("steps that compute after an await leave the leader, and return when they o
   expect(new Set(steps.callsOfEach())).toEqual(new Set([1]));
 });
 
+test("a leader that a step has blocked takes no such step for three times as long", async () => {
+  const { steps, cluster, compute, onLeader } = await open();
+  steps.work = (step) => compute(step, 2000);
+  expect(await onLeader({ ...BATCH, count: 1 })).toBe(1);
+  expect(await onLeader({ ...BATCH, count: 6 })).toBe(0);
+  await cluster.advance(6000);
+  expect(await onLeader({ ...BATCH, count: 6 })).toBe(1);
+});
+
 test("a leader that the engine keeps busy keeps its steps", async () => {
   const { steps, cluster, compute, onLeader } = await open();
   steps.work = (step) => compute(step, 0.3);

@@ -93,6 +93,9 @@ export class BusyTimes {
     this.#inFlight.delete(step);
     if (isAbandoned) return;
     const ms = charge.callMs + this.#sharedMs - charge.sharedBeforeMs;
+    // `prefer` could not book the time of a step without an average.
+    if (ms > COMPUTES_MS && !this.#averagesMs.has(step.name))
+      this.#bookedUntil = Math.max(this.#bookedUntil, this.#chargedAt + ms / LEADER_RATIO - ms);
     if (this.#averagesMs.size >= STEPS_MAX) this.#averagesMs.clear();
     const averageMs = this.#averagesMs.get(step.name) ?? ms;
     this.#averagesMs.set(
