@@ -106,6 +106,42 @@ test.each([
   },
 );
 
+test.each([
+  { where: "a single node", nodes: ["n1"], runOn: "any", ranMs: 10 },
+  { where: "the leader", nodes: NODES, runOn: "leader", ranMs: 1500 },
+  { where: "a follower", nodes: NODES, runOn: { label: "node:n2" }, ranMs: 100 },
+] as const)("$where warns once of the steps that outlast its drain", async (row) => {
+  const { nodes, runOn, ranMs } = row;
+  const places: string[] = [];
+  const work = (ms: number) => async (step: StepContext) => {
+    places.push(step.nodeId);
+    await pause(ms);
+  };
+  const job = defineWorkflow({ name: "job", version: 1 }, async (ctx) => {
+    await Promise.all([
+      ctx.step("quick", work(ranMs + 100), { runOn }),
+      ctx.step("export", work(60_000), { runOn }),
+      ctx.step("export", work(60_000), { runOn }),
+      ctx.step("charge", work(60_000), { runOn, semantics: "atMostOnce" }),
+    ]);
+  });
+  const at = await openWithLeader({ seed: 1, nodes, workflows: [job] });
+  await at.leadBy("n1");
+  await at.wait(at.node("n1").startWorkflow(job, undefined, { workflowId: "one" }));
+  await at.until(() => places.length === 4);
+  await at.advance(ranMs);
+  const [place = ""] = places;
+  const warnings = () => at.lines.filter(({ message }) => message.includes("`drain`"));
+  if (nodes.length > 1) await at.wait(close(at, "n3").then(() => at.start("n3")));
+  expect(warnings()).toEqual([]);
+  await at.wait(close(at, place, 300));
+  const fields = { nodeId: place, workflowId: "one", attempts: 3 };
+  expect(warnings()).toMatchObject([{ level: "warn", fields }]);
+  expect(new Set(warnings()[0]?.fields["stepNames"] as string[])).toEqual(
+    new Set(["export", "charge"]),
+  );
+});
+
 test("an attempt that its node takes along when it leaves does not count", async () => {
   const { state, workflow } = pollers();
   const at = await openWithLeader({ seed: 1, workflows: [workflow] });

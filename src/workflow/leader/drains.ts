@@ -8,7 +8,25 @@
  * If the drain runs out of time, the leader records the workers of the attempts in flight (`Dispatcher.saveSteps`). A node that closes or
  * leaves first ends its own attempts as failures that do not count (`isGivenUp`); to sagas and forks, their outcome stays unknown.
  */
+import type { Logger } from "../../util/logger.ts";
 import type { RunSlot } from "./run-slot.ts";
+
+/** Maximum number of step names in a warning, because names may be generated. */
+const NAMES_MAX = 10;
+
+/** Logs one warning for all attempts that still run on this node when its last drain ends. */
+export function warnOfOutlasting(
+  logger: Logger,
+  attempts: readonly { readonly workflowId: string; readonly stepName: string }[],
+): void {
+  const [first] = attempts;
+  if (first === undefined) return;
+  const stepNames = [...new Set(attempts.map(({ stepName }) => stepName))].slice(0, NAMES_MAX);
+  logger.warn(
+    { stepNames, attempts: attempts.length, workflowId: first.workflowId },
+    "steps have outlasted `drain`, so they are aborted and run again, or fail if they are atMostOnce; raise `drain` to let them finish",
+  );
+}
 
 /** Callers that wait until no step of the group is in flight and the log marks all other steps as not started. */
 export class Drains {

@@ -136,6 +136,11 @@ export class AssignedAttempt implements AttemptOwner {
     return this.#attempt?.progress ?? null;
   }
 
+  /** The name of the step while its function is running; otherwise null. */
+  get runningStepName(): string | null {
+    return this.#attempt === null ? null : (this.#operation?.name ?? null);
+  }
+
   /** True if the leader's lease (`untilMs`) has ended. Checked before the start, because `#startTimer` may fire late. */
   get isLate(): boolean {
     return this.#options.dependencies.scheduler.now() > this.#options.untilMs;

@@ -31,6 +31,7 @@ import { ChurnMap } from "../../util/churn-map.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { hexOfId } from "../../util/slab.ts";
 import type { TurnWork } from "../execution/executor-owner.ts";
+import { warnOfOutlasting } from "../leader/drains.ts";
 import { LARGE_BYTES } from "../leader/large-proposals.ts";
 import type { OwnAttempt } from "../leader/long-attempts.ts";
 import type { RunSlot } from "../leader/run-slot.ts";
@@ -275,6 +276,10 @@ export class AssignedSteps {
 
   /** Aborts the running attempts because this node closes or leaves. They are reported as failures that use no retry. */
   giveUp(reason: Error): void {
+    const running = [...this.#attempts].flatMap(({ assignment, runningStepName: stepName }) =>
+      stepName === null ? [] : [{ workflowId: assignment.workflowId, stepName }],
+    );
+    warnOfOutlasting(this.#options.logger, running);
     for (const attempt of this.#attempts) attempt.giveUp(reason);
   }
 
