@@ -15,6 +15,7 @@
 import { WorkflowStuckError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { encodeCommand } from "../../model/commands/command.ts";
+import { isPublished } from "../../model/commands/published.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { decodeRunEvents } from "../../model/run-record.ts";
 import {
@@ -117,6 +118,16 @@ export class CachedRuns {
 
   definitionOf({ run }: Pick<RunSlot, "run">): RegisteredWorkflow | undefined {
     return this.#options.registry.get(run.workflowName, run.workflowVersion);
+  }
+
+  /** True if a run waits for its definition: this node lacks it, and either leads or knows no other member that has it. */
+  awaitsDefinition(run: ActiveRun): boolean {
+    if (this.definitionOf({ run }) !== undefined) return false;
+    const { steps, dispatcher } = this.#options;
+    if (steps === undefined || dispatcher.term !== null) return true;
+    const definition = { name: run.workflowName, version: run.workflowVersion };
+    const others = steps.members().members.filter(({ nodeId }) => nodeId !== dispatcher.nodeId);
+    return !others.some(({ nodeId }) => isPublished(steps.workflowsOf(nodeId), definition));
   }
 
   /**

@@ -3,7 +3,7 @@
  * function of one.
  *
  * A follower's function is guessing if it has passed a marker before the leader's answer was recorded. It may be in the wrong branch, so
- * nothing that it has computed is reported.
+ * nothing that it has computed is reported. A follower without a run's definition reports what the state shows, because others run it.
  */
 import type { RunSummary, StepWait } from "../../api/description.ts";
 import { WorkflowNotRegisteredError } from "../../errors/index.ts";
@@ -70,18 +70,18 @@ export class RunStatusReader {
   waitingFor(name: RunName): RunSummary["waitingFor"] {
     const run = this.#slots.active(name);
     if (run === undefined) return null;
-    if (this.#cachedRuns.definitionOf({ run }) === undefined) return "definition";
+    if (this.#cachedRuns.awaitsDefinition(run)) return "definition";
     if (this.#slots.get(run)?.executor?.state === "blocked") return "blocked";
     if (run.pauseSeq !== null) return "paused";
     return waitingQueueEntry(run) === undefined ? "operation" : "queue";
   }
 
-  /** Returns why a run cannot continue here: it is blocked, or its definition is not registered. Null if it can. */
+  /** Returns why a run cannot continue: it is blocked here, or waits for its definition. Null if it can. */
   blockingError(name: RunName): Error | null {
     const run = this.#slots.active(name);
     if (run === undefined) return null;
     const { workflowName, workflowVersion: version } = run;
-    if (this.#cachedRuns.definitionOf({ run }) === undefined) {
+    if (this.#cachedRuns.awaitsDefinition(run)) {
       return new WorkflowNotRegisteredError({ name: workflowName, version });
     }
     return this.#slots.get(run)?.executor?.blockedBy ?? null;
@@ -94,8 +94,10 @@ export class RunStatusReader {
   /** Returns a run's status and pending operations. Hydrates the run if needed. */
   async inspect(run: RunName): Promise<RunInspection> {
     const waitingFor = this.waitingFor(run);
+    const active = this.#slots.active(run);
+    const hasCode = active && this.#cachedRuns.definitionOf({ run: active }) !== undefined;
     // A run that waits in a queue has not started anything, so it is not worth loading. In the other two cases it cannot be loaded.
-    const isHere = !this.#isStopped() && waitingFor !== "definition" && waitingFor !== "queue";
+    const isHere = !this.#isStopped() && hasCode && waitingFor !== "queue";
     const slot = isHere ? this.#slots.wake(run) : undefined;
     if (slot !== undefined) {
       this.#cachedRuns.hydrate(slot);
