@@ -45,6 +45,7 @@ import type { KeySource } from "./host/key-source.ts";
 import type { NodeHost, NodeHostOptions } from "./host/node-host.ts";
 import type { OpenRaftHost, RaftHost } from "./host/raft-host.ts";
 import { countInbox, InboxCounter } from "./inbox-counter.ts";
+import { awaitPublished, prepareAtAnyWorker } from "./joining-workers.ts";
 import { EVENT_NAMES, EventHub, nodeListener, reachabilityEvents } from "./node-events.ts";
 import { RunClient } from "./run-client.ts";
 
@@ -295,7 +296,7 @@ export class NodeCore {
     return (
       schemas && {
         versionsOf: (name, among) => this.#group?.reader.deployedCode.versionsOf(name, among) ?? [],
-        prepare: (workflow, input, bounds) => schemas.prepare(workflow, input, bounds),
+        prepare: (...request) => prepareAtAnyWorker(this, schemas, request),
       }
     );
   }
@@ -377,18 +378,24 @@ export class NodeCore {
   }
 
   /**
-   * Lets a node that lacks a workflow catch up after its start, because only the state says which members have it. Resolves with what is
-   * left of the bounds. Returns null if no wait is needed.
+   * Lets a node that lacks a workflow learn which members have it: it catches up after its own start, and waits for members that have
+   * just joined. Resolves with what is left of the bounds. Returns null if no wait is needed.
    */
-  awaitCatalog(name: string, bounds: CallBounds): Promise<CallBounds> | null {
+  awaitCatalog(name: string, bounds: CallBounds, version?: number): Promise<CallBounds> | null {
     if (this.#host.link === null || this.lifecycle !== "open") return null;
-    const { group, scheduler } = this;
+    const { group, scheduler, registry } = this;
+    if (version === undefined ? registry.newest(name) : registry.get(name, version)) return null;
+    const isKnown = (): boolean =>
+      group.reader.deployedCode.versionsOf(name).some((one) => one === (version ?? one));
+    const wait = (left: CallBounds): Promise<CallBounds> | null =>
+      isKnown() ? null : awaitPublished(this, isKnown, left);
     const { catchUp } = group.callContext.parts.applyLoop;
-    if (catchUp.isOver || this.registry.newest(name) !== undefined) return null;
+    if (catchUp.isOver) return wait(bounds);
     const until = scheduler.now() + bounds.timeoutMs;
     return group.callContext
       .caughtUp(bounds)
-      .then(() => ({ ...bounds, timeoutMs: Math.max(0, catchUp.leftMs(bounds, until)) }));
+      .then(() => ({ ...bounds, timeoutMs: Math.max(0, catchUp.leftMs(bounds, until)) }))
+      .then((left) => wait(left) ?? left);
   }
 
   /** Reads the command level of the other members. This node may not have published its own yet. */
@@ -524,6 +531,7 @@ export class NodeCore {
       callTimeoutMs,
       payloadBytesMax: this.payloadBytesMax,
       remoteDefinitions: () => this.remoteDefinitions,
+      awaitCatalog: (...wanted) => this.awaitCatalog(...wanted),
       nodeId: this.nodeId,
       nodeIds: () => this.memberIds(),
       levelOfOthers: (bounds) => this.levelOfOthers(bounds),

@@ -118,6 +118,7 @@ import { parseDuration } from "../util/duration.ts";
 import type { IdSource } from "../util/ids.ts";
 import { reasonOf } from "../workflow/calls/bounded-call.ts";
 import type { Registry } from "../workflow/execution/registry.ts";
+import type { AwaitCatalog } from "./joining-workers.ts";
 
 export interface RunClientOptions {
   /** @throws {RuntimeClosedError} if the node has closed. */
@@ -135,8 +136,8 @@ export interface RunClientOptions {
   readonly nodeIds: () => Promise<readonly string[]>;
   /** Reads the command level that all other members support. @defaultValue they run this version */
   readonly levelOfOthers?: (bounds: ReadBounds) => Promise<number>;
-  /** See `NodeCore.awaitCatalog`. @defaultValue no wait is needed */
-  readonly awaitCatalog?: (name: string, bounds: CallBounds) => Promise<CallBounds> | null;
+  /** @defaultValue no wait is needed */
+  readonly awaitCatalog?: AwaitCatalog;
   /** Request id of all calls. @defaultValue each call gets a new one */
   readonly requestId?: Uint8Array | undefined;
   /** @defaultValue none */
@@ -220,8 +221,9 @@ export class RunClient implements BulkClient {
     const { callTimeoutMs, payloadBytesMax, requestId } = this.#options;
     let options = startOptions(value, input);
     let bounds = callBounds("startWorkflow", options, callTimeoutMs);
-    const name = typeof workflow === "string" ? workflow : workflow?.name;
-    const waiting = this.#options.awaitCatalog?.(name, bounds);
+    const named =
+      typeof workflow === "string" ? { name: workflow, version: options.version } : workflow;
+    const waiting = this.#options.awaitCatalog?.(named?.name, bounds, named?.version);
     if (waiting) {
       // The caller may reuse its objects for the next start.
       ({ input, options, update } = copyUnchecked({ input, options, update }));
@@ -432,7 +434,7 @@ export class RunClient implements BulkClient {
   async newestOf(name: string, input: unknown, version?: number): Promise<NewestWorkflow> {
     const { callTimeoutMs, payloadBytesMax, awaitCatalog } = this.#options;
     const bounds = callBounds("startWorkflow", {}, callTimeoutMs);
-    const waiting = awaitCatalog?.(name, bounds);
+    const waiting = awaitCatalog?.(name, bounds, version);
     if (waiting) await waiting;
     const found = startable(name, version, this.#options);
     if (found.type === "here") return { workflow: found.workflow, input };
@@ -595,12 +597,7 @@ export class RunClient implements BulkClient {
 // Workflow lookup for starts: local definitions, and versions that only other nodes have.
 
 /** The registries in which workflows are looked up. */
-interface StartableSource {
-  readonly registry: RunClientOptions["registry"];
-  readonly payloadBytesMax: number;
-  /** Workflows registered on other nodes. @defaultValue null: there are no other nodes */
-  readonly remoteDefinitions?: (() => RemoteDefinitions | null) | undefined;
-}
+type StartableSource = Pick<RunClientOptions, "registry" | "payloadBytesMax" | "remoteDefinitions">;
 
 /** A local definition, or a version that is registered on another node. */
 type Startable =

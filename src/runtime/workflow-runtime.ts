@@ -88,7 +88,7 @@ function partsOf(core: NodeCore, options: ClientParts): RuntimeParts {
       remoteDefinitions,
       nodeId: core.nodeId,
       nodeIds: () => core.memberIds(),
-      awaitCatalog: (name, bounds) => core.awaitCatalog(name, bounds),
+      awaitCatalog: (...wanted) => core.awaitCatalog(...wanted),
       levelOfOthers: (bounds) => core.levelOfOthers(bounds),
       interceptors: options.execution.interceptors,
     },
