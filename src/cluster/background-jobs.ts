@@ -28,6 +28,8 @@ interface ClusterJobsOptions extends MembershipOptions {
   readonly leaderNodeId: () => string | null;
   /** Whether there is a connection to a node. */
   readonly isConnected: (nodeId: string) => boolean;
+  /** Returns a number that changes when a node restarts. */
+  readonly startOf: (nodeId: string) => number;
 }
 
 /** Interval between checks, in ms. Configuration changes raise no event, so they are polled. */
@@ -83,6 +85,11 @@ export class ClusterJobs {
   /** Starts publishing this node's workflows. Called once they are registered. */
   publish(): void {
     this.#publisher.open();
+  }
+
+  /** Called when the connection to the leader has broken. */
+  leaderLost(replicaId: number): void {
+    this.#watch.leaderLost(replicaId);
   }
 
   /** Whether a replica has stopped answering this leader, or has said that it can apply nothing. */

@@ -6,9 +6,14 @@
  * leadership stays. Runs and nodes change meanwhile, so leadership moves at most once a minute of machine time, which is stored in the
  * state. That limit and the grace period do not apply to a *superset*: a node that has every definition of the leader, in use or not.
  * No run can bring leadership back from it. Every worker is a superset of a node without workflows.
+ *
+ * The crash of a leader interrupts the steps of all workflows, so a leader that has just died does not get leadership back for a minute.
+ * Its next process may have another node id. A *restart* is therefore any process that has started since, and has no definition that the
+ * dead one lacked. Every node remembers the deaths that it has seen, because any of them may lead next.
  */
 import type { WorkflowInUse } from "../machine/active-runs.ts";
 import { isBuiltIn } from "../model/base/names.ts";
+import type { Member } from "../model/commands/members.ts";
 import { isPublished, type PublishedWorkflow } from "../model/commands/published.ts";
 import { decodeAssignmentsAnswer, encodeStepAssignments } from "../model/commands/step-messages.ts";
 import { NO_BYTES } from "../raft/types.ts";
@@ -43,14 +48,25 @@ export interface DefinitionWatchOptions {
   readonly transport: Pick<Transport, "call">;
   /** Returns the workflows registered on this node; null while registration is incomplete. */
   readonly workflows: () => readonly PublishedWorkflow[] | null;
+  /** Returns a number that changes when a node restarts. @defaultValue none: each process has a replica id of its own */
+  readonly startOf?: ((nodeId: string) => number) | undefined;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
 }
 
+/** A leader that has gone without handing over. */
+interface LostLeader {
+  /** Monotonic time of the loss, in ms. */
+  readonly at: number;
+  readonly workflows: readonly PublishedWorkflow[];
+  /** The processes of all members at that time. They include its own, because it may only have been unreachable. */
+  readonly processes: ReadonlySet<string>;
+}
+
+type NodeIds = Pick<Member, "nodeId" | "replicaId">;
+
 /** A node that can run more than the leader. */
-interface Successor {
-  readonly nodeId: string;
-  readonly replicaId: number;
+interface Successor extends NodeIds {
   readonly isSuperset: boolean;
 }
 
@@ -60,6 +76,8 @@ const CHECK_INTERVAL_MS = 250;
 const MISSING_GRACE_MS = 5000;
 /** Minimum machine time between two transfers for missing definitions, in ms. */
 const BETWEEN_TRANSFERS_MS = 60_000;
+/** Time after the death of a leader in which leadership does not move to its restart, in ms. */
+const AFTER_DEATH_MS = 60_000;
 /** Minimum time between two transfers by this node, in ms. */
 const BETWEEN_OWN_TRANSFERS_MS = 1000;
 /** Time that steps in flight get to end before the transfer, in ms. Longer ones continue under the next leader. */
@@ -67,12 +85,19 @@ const DRAIN_MS = 700;
 /** Time that a successor gets to respond before the next one is asked too, in ms. */
 const HEAD_START_MS = 300;
 
+const NO_SUCCESSOR =
+  "runs are blocked by a missing definition: no other node that can lead has both it and all definitions in use on this node";
+const ONLY_RESTARTS =
+  "runs wait for a missing definition: the node that has it has just died as the leader, and leads again a minute after that";
+
 /** Transfers leadership, or warns, when the leader is missing definitions. */
 export class DefinitionWatch {
   readonly #options: DefinitionWatchOptions;
   readonly #checks: IntervalTimer;
   readonly #missing = new Overdue(MISSING_GRACE_MS);
-  readonly #warned = new Set<string>();
+  /** The latest warning about each missing definition. */
+  readonly #warned = new Map<string, string>();
+  #lostLeaders: readonly LostLeader[] = [];
   #transferredAt = -Infinity;
   /** Longer pauses for the successors that did not take over, in ms by replica id, because each transfer stops all steps. */
   readonly #pauses = new Map<number, number>();
@@ -98,6 +123,17 @@ export class DefinitionWatch {
     this.#checks.stop();
   }
 
+  /** Called when the leader has died or become unreachable, as opposed to handing over. */
+  leaderLost(replicaId: number): void {
+    const { group, scheduler } = this.#options;
+    const { members } = group.members();
+    const leader = members.find((one) => one.replicaId === replicaId);
+    if (leader === undefined) return;
+    const processes = new Set(members.map((member) => this.#processOf(member)));
+    const lost = { at: scheduler.now(), workflows: this.#workflowsOf(leader), processes };
+    this.#lostLeaders = [...this.#recentlyLost(), lost];
+  }
+
   #check(): void {
     const { group, leadership, logger, scheduler } = this.#options;
     const own = this.#options.workflows();
@@ -111,8 +147,9 @@ export class DefinitionWatch {
     const lacking = inUse.filter((workflow) => !isPublished(own, workflow));
     const overdue = this.#missingPastGrace(lacking);
     if (lacking.length === 0 || !leadership.leads()) return;
-    const able = this.#successors(own, { lacking, overdue, inUse });
-    if (able.length === 0) this.#warn(overdue);
+    const all = this.#successors(own, { lacking, overdue, inUse });
+    const able = this.#withoutRestarts(all, own);
+    if (able.length === 0) this.#warn(overdue, all.length === 0 ? NO_SUCCESSOR : ONLY_RESTARTS);
     const isDue = group.machineTimeNow() - this.#lastTransfer() >= BETWEEN_TRANSFERS_MS;
     const sinceMs = scheduler.now() - this.#transferredAt;
     const successors = able.filter(
@@ -132,7 +169,7 @@ export class DefinitionWatch {
   #missingPastGrace(missing: readonly WorkflowInUse[]): WorkflowInUse[] {
     this.#missing.check(missing.map(nameOf), this.#options.scheduler.now());
     const { keys } = this.#missing;
-    for (const name of this.#warned) if (!keys.has(name)) this.#warned.delete(name);
+    for (const name of this.#warned.keys()) if (!keys.has(name)) this.#warned.delete(name);
     return missing.filter((workflow) => keys.has(nameOf(workflow)));
   }
 
@@ -141,21 +178,49 @@ export class DefinitionWatch {
     own: readonly PublishedWorkflow[],
     of: Readonly<Record<"lacking" | "overdue" | "inUse", readonly WorkflowInUse[]>>,
   ): Successor[] {
-    const { group, leadership } = this.#options;
-    const { members } = group.members();
     const kept = of.inUse.filter((workflow) => isPublished(own, workflow));
-    const all = own.flatMap(({ name, versions }) => versions.map((version) => ({ name, version })));
-    const successors = leadership.candidates().flatMap((replicaId) => {
-      const nodeId = members.find((one) => one.replicaId === replicaId)?.nodeId;
-      if (nodeId === undefined) return [];
-      const published = group.published(nodeId)?.workflows ?? [];
+    const successors = this.#candidates().flatMap(({ nodeId, replicaId }) => {
+      const published = this.#workflowsOf({ nodeId });
       const has = (one: Omit<WorkflowInUse, "runs">): boolean => isPublished(published, one);
-      const isSuperset = all.every(has);
+      const isSuperset = hasAll(published, own);
       if (!(isSuperset ? of.lacking : of.overdue).some(has) || !kept.every(has)) return [];
       const runs = of.inUse.filter(has).reduce((sum, workflow) => sum + workflow.runs, 0);
       return [{ nodeId, replicaId, isSuperset, runs }];
     });
     return successors.sort((one, other) => other.runs - one.runs);
+  }
+
+  /** Leaves out the restarts of dead leaders, unless no other node has workflows: then there are no other steps to protect. */
+  #withoutRestarts(successors: Successor[], own: readonly PublishedWorkflow[]): Successor[] {
+    const lost = this.#recentlyLost();
+    const isRestart = (node: NodeIds): boolean =>
+      lost.some(
+        ({ processes, workflows }) =>
+          !processes.has(this.#processOf(node)) && hasAll(workflows, this.#workflowsOf(node)),
+      );
+    const isOtherWorker = (node: NodeIds): boolean =>
+      !isRestart(node) && isWorker(this.#workflowsOf(node));
+    if (!isWorker(own) && !this.#candidates().some(isOtherWorker)) return successors;
+    return successors.filter((successor) => !isRestart(successor));
+  }
+
+  #recentlyLost(): LostLeader[] {
+    const now = this.#options.scheduler.now();
+    return this.#lostLeaders.filter(({ at }) => now - at < AFTER_DEATH_MS);
+  }
+
+  #candidates(): Member[] {
+    const { group, leadership } = this.#options;
+    const { members } = group.members();
+    return leadership.candidates().flatMap((id) => members.filter((one) => one.replicaId === id));
+  }
+
+  #processOf({ nodeId, replicaId }: NodeIds): string {
+    return `${replicaId} ${this.#options.startOf?.(nodeId) ?? 0}`;
+  }
+
+  #workflowsOf({ nodeId }: Pick<Member, "nodeId">): readonly PublishedWorkflow[] {
+    return this.#options.group.published(nodeId)?.workflows ?? [];
   }
 
   /** Returns the first successor that responds and, unless `mayDrain`, is not draining; null if there is none. */
@@ -216,7 +281,7 @@ export class DefinitionWatch {
     const { group, leadership, logger, scheduler, nodeId, incarnation } = this.#options;
     const open = await this.#firstOpen(successors);
     // The last worker needs a leader with its code for its last results, and a leader without workflows gives up nothing.
-    const mayDrain = open === null && workflows.every(({ name }) => isBuiltIn(name));
+    const mayDrain = open === null && !isWorker(workflows);
     const successor = mayDrain && !this.#isStopped ? await this.#firstOpen(successors, true) : open;
     if (successor === null || this.#isStopped || !group.leads) return;
     const { replicaId } = successor;
@@ -243,18 +308,30 @@ export class DefinitionWatch {
     }
   }
 
-  #warn(missing: readonly WorkflowInUse[]): void {
+  #warn(missing: readonly WorkflowInUse[], message: string): void {
     for (const workflow of missing) {
       const name = nameOf(workflow);
-      if (this.#warned.has(name)) continue;
-      this.#warned.add(name);
+      if (this.#warned.get(name) === message) continue;
+      this.#warned.set(name, message);
       const { name: workflowName, version: workflowVersion, runs } = workflow;
-      this.#options.logger.warn(
-        { workflowName, workflowVersion, runs },
-        "runs are blocked by a missing definition: no other node that can lead has both it and all definitions in use on this node",
-      );
+      this.#options.logger.warn({ workflowName, workflowVersion, runs }, message);
     }
   }
+}
+
+/** Whether a node has workflows of the application. */
+function isWorker(workflows: readonly PublishedWorkflow[]): boolean {
+  return workflows.some(({ name }) => !isBuiltIn(name));
+}
+
+/** Whether `workflows` include every version of `others`. */
+function hasAll(
+  workflows: readonly PublishedWorkflow[],
+  others: readonly PublishedWorkflow[],
+): boolean {
+  return others.every(({ name, versions }) =>
+    versions.every((version) => isPublished(workflows, { name, version })),
+  );
 }
 
 function nameOf({ name, version }: WorkflowInUse): string {

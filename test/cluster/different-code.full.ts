@@ -96,6 +96,106 @@ describe("a leader that lacks code", () => {
   });
 });
 
+describe("a leader that has died", () => {
+  const V3 = quick("order", 3);
+
+  /** Makes n3, which alone has version 2, the leader. */
+  async function openCanary(others: Record<string, readonly AnyWorkflow[]>): Promise<NodeCluster> {
+    const at = await open({ ...others, n3: [V1, V2] });
+    expect(await tookMs(at, V2)).toBeLessThan(1500);
+    expect(at.core("n3").group.leads).toBe(true);
+    return at;
+  }
+
+  async function restart(at: NodeCluster, workflows: readonly AnyWorkflow[]): Promise<void> {
+    await at.advance(1000);
+    await at.wait(at.start("n3", { workflows }));
+    await at.advance(1000);
+  }
+
+  test("waits a minute, however often it restarts, and whoever leads meanwhile", async () => {
+    const at = await openCanary({ n1: [], n2: [V1] });
+    const diedAt = at.scheduler.now();
+    at.kill("n3");
+    await restart(at, [V1, V2]);
+    const run = await at.wait(at.node("n1").startWorkflow(V2));
+    for (const next of ["n1", "n2", "n1"]) {
+      await at.leadBy(next);
+      await at.advance(2000);
+      expect(at.core("n3").group.leads).toBe(false);
+      expect(await tookMs(at, V1)).toBeLessThan(1500);
+      at.kill("n3");
+      await restart(at, [V1, V2]);
+    }
+    await at.advance(6000);
+    expect(at.lines.map(({ message }) => message)).toContainEqual(
+      expect.stringContaining("has just died as the leader"),
+    );
+    expect(await at.wait(run.waitForCompletion())).toBe("order 2");
+    expect(at.scheduler.now() - diedAt).toBeGreaterThan(60_000);
+    expect(at.scheduler.now() - diedAt).toBeLessThan(62_000);
+  });
+
+  test("leads again at once if it returns with a new version", async () => {
+    const at = await openCanary({ n1: [V1], n2: [V1] });
+    at.kill("n3");
+    await restart(at, [V1, V2, V3]);
+    expect(await tookMs(at, V3)).toBeLessThan(1500);
+  });
+
+  test("leads again at once if it is the only worker", async () => {
+    const at = await openCanary({});
+    at.kill("n3");
+    await restart(at, [V1, V2]);
+    expect(await tookMs(at, V2)).toBeLessThan(1500);
+  });
+
+  test("is succeeded at once by a node with its code that ran beside it", async () => {
+    const at = await open({ n1: [V1], n2: [V1, V2], n3: [V1, V2] });
+    await at.leadBy("n3");
+    at.kill("n3");
+    await at.advance(1000);
+    await at.leadBy("n1");
+    expect(await tookMs(at, V2)).toBeLessThan(1500);
+  });
+
+  test("is not one that has closed", async () => {
+    const at = await openCanary({ n1: [V1], n2: [V1] });
+    await at.wait(at.stop("n3"));
+    await restart(at, [V1, V2]);
+    expect(await tookMs(at, V2)).toBeLessThan(1500);
+  });
+
+  test("is not one that was only cut off", async () => {
+    const at = await openCanary({ n1: [V1], n2: [V1] });
+    at.network.isolate("n3");
+    await at.advance(15_000);
+    at.network.healAll();
+    await at.advance(3000);
+    expect(await tookMs(at, V2)).toBeLessThan(1500);
+  });
+});
+
+test("a follower without the code reports the true state of runs", async () => {
+  const idle = defineWorkflow({ name: "idle", version: 1 }, async (ctx) => ctx.sleep("1d"));
+  const at = await open({ n1: [idle] });
+  const run = await at.wait(at.node("n2").startWorkflow(idle));
+  const shows = async (waitingFor: string, blockedBy: unknown): Promise<void> => {
+    expect(await at.wait(run.describe())).toMatchObject({ waitingFor, blockedBy });
+    expect((await at.wait(at.node("n2").listRuns())).runs).toMatchObject([{ waitingFor }]);
+  };
+  await shows("operation", null);
+  await expect(at.wait(run.waitForCompletion({ timeout: 10 }))).rejects.toMatchObject({
+    message: expect.not.stringContaining("registered"),
+  });
+  await at.wait(run.pause());
+  await shows("paused", null);
+  await at.wait(at.stop("n1"));
+  await at.wait(at.start("n1", { workflows: [] }));
+  await at.advance(1000);
+  await shows("definition", expect.stringContaining("not registered"));
+});
+
 test("the run and the log of a second service say after a minute why it waits", async () => {
   const consumer = defineWorkflow({ name: "consumer", version: 1 }, async (ctx) => ctx.sleep("1d"));
   const at = await open({ n1: [consumer], n2: [V1] });
@@ -141,6 +241,43 @@ describe("a start by name", () => {
     await at.wait(at.start("n3", { workflows: [V1, V2] }));
     await at.advance(3000);
     expect(await run("order")).toBe("order 2");
+  });
+
+  /** Starts n4, and resolves when it is a member that has published nothing. */
+  async function join(at: NodeCluster, workflows: readonly AnyWorkflow[]): Promise<void> {
+    at.start("n4", { workflows, initialNodes: [], join: ["n1"] }).catch(() => {});
+    await at.until(() => at.members("n1").includes("n4"));
+  }
+
+  test.each(["order", V2, { name: "order", version: 2 }] as (typeof V2)[])(
+    "waits for a worker that has joined (%#)",
+    async (workflow) => {
+      const at = await open({ n2: typeof workflow === "string" ? [] : [V1] });
+      await join(at, [V1, V2]);
+      expect(await at.wait(at.node("n1").runWorkflow(workflow))).toBe("order 2");
+    },
+  );
+
+  test("waits for a worker that has joined if the known one has closed", async () => {
+    const at = await open({ n2: [V1] });
+    await join(at, [V1]);
+    at.kill("n2");
+    expect(await at.wait(at.node("n1").runWorkflow("order"))).toBe("order 1");
+  });
+
+  test("waits for a joined node no longer than its timeout or its abort signal", async () => {
+    const at = await open({});
+    await join(at, [V1]);
+    at.network.isolate("n4");
+    const start = (options: object) => at.node("n1").startWorkflow("order", undefined, options);
+    const before = at.scheduler.now();
+    await expect(at.wait(start({ callTimeout: 500 }))).rejects.toMatchObject({
+      code: "ERR_WORKFLOW_NOT_REGISTERED",
+    });
+    const abort = new AbortController();
+    at.scheduler.setTimeout(() => abort.abort(new Error("enough")), 100);
+    await expect(at.wait(start({ abortSignal: abort.signal }))).rejects.toThrow("enough");
+    expect(at.scheduler.now() - before).toBeLessThan(700);
   });
 
   test("follows the same rule in a TestCluster", async () => {
