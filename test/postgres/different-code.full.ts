@@ -1,7 +1,7 @@
 // Goal: nodes with different workflows share a PostgreSQL schema. Method: runtimes in this process, on a real server and in real time.
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { postgresLog } from "raftwork/postgres";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { PostgresServer } from "../support/postgres.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
@@ -29,3 +29,20 @@ test("a web process hands over to a worker, and a second service is told to use 
     .toMatchObject({ needsLook: "definition", blockedBy: fix });
   expect(lines.filter(({ level }) => level === "error")).toMatchObject([{ fields: { fix } }]);
 }, 300_000);
+
+test("starts by name succeed while the only worker is replaced", async () => {
+  await using server = await PostgresServer.start();
+  const url = await server.createDatabase();
+  const open = (workflows: (typeof order)[]) =>
+    WorkflowRuntime.open({ log: postgresLog({ url }), workflows, logLevel: "silent" });
+  await using web = await open([]);
+  let worker = await open([order]);
+  onTestFinished(() => worker.close());
+  for (let round = 0; round < 3; round += 1) {
+    const previous = worker;
+    worker = await open([order]);
+    const during = web.startWorkflow("order");
+    await Promise.all([during, previous.close().then(() => web.startWorkflow("order"))]);
+  }
+  await worker.close();
+}, 120_000);
