@@ -35,6 +35,8 @@ export interface HeartbeatParts extends Dependencies {
   readonly isFaulty: () => boolean;
   /** Called after each successful heartbeat. */
   readonly onBeat: () => void;
+  /** Called when a leader has been replaced because its lease ran out. @defaultValue none */
+  readonly onLeaderLost?: ((replicaId: number) => void) | undefined;
 }
 
 /** A result of BEAT. The node's columns are null if there is no node. */
@@ -44,6 +46,8 @@ interface BeatRow {
   readonly successor: string;
   readonly expired: boolean;
   readonly clock: string;
+  /** End of the lease on the database's clock, in ms. */
+  readonly ends: string;
   readonly id: string | null;
   readonly name: string;
   readonly boot: string;
@@ -82,7 +86,8 @@ const SKIP_IDS = `with skipped as (insert into raftwork.node (name, boot, addres
 const ID_TAKEN = "23505";
 /** Without the limit, the planner expects hundreds of rows until the table is analyzed, and may compile the statement every time. */
 const BEAT = `with beat as (update raftwork.node set seen = now() where boot = $1)
-  select term, holder, successor, until <= now() as expired, node.id, name, boot, address, level, labels, removed,
+  select term, holder, successor, until <= now() as expired, extract(epoch from until) * 1000 as ends,
+    node.id, name, boot, address, level, labels, removed,
     seen::text, extract(epoch from now() - seen) * 1000 as age, extract(epoch from clock_timestamp()) * 1000 as clock
   from (select * from raftwork.cluster limit 1) cluster left join raftwork.node on true order by node.id`;
 const ACQUIRE = `update raftwork.cluster set term = term + 1, holder = $2, successor = 0, until = now() + ${LEASE}
@@ -130,6 +135,8 @@ export class Heartbeat {
   #isStopped = false;
   /** True while there is no leader because the last one has released the lease. */
   #isReleased = false;
+  /** The lease at the last heartbeat. */
+  #lastLease = { holder: 0, endsMs: 0 };
   #silence = new Map<number, { readonly seen: string; beats: number }>();
   /** Intervals since the last successful heartbeat. */
   #missedBeats = 0;
@@ -256,6 +263,11 @@ export class Heartbeat {
     const expired = this.#readNodes(rows);
     this.nodesTerm = term;
     const [holder, successor] = [Number(lease.holder), Number(lease.successor)];
+    // A leader that hands over has renewed its lease until then, so the lease last seen has not run out.
+    const last = this.#lastLease;
+    this.#lastLease = { holder, endsMs: Number(lease.ends) };
+    if (holder !== last.holder && last.holder !== 0 && last.endsMs <= Number(lease.clock))
+      this.#parts.onLeaderLost?.(last.holder);
     if (term !== log.leaseTerm || holder !== this.replicaId) log.stepDown();
     const isOwn = [holder, successor].includes(this.replicaId);
     const leaderId = log.leaseTerm !== 0 || !(lease.expired || isOwn) ? holder : 0;

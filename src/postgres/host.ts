@@ -136,6 +136,7 @@ export class PostgresHost implements RaftHost {
       lastReplicaId: () => this.#group?.members().lastReplicaId ?? 0,
       isFaulty: () => this.#isFaulty,
       onBeat: () => this.#beaten(),
+      onLeaderLost: (replicaId) => this.#watch?.leaderLost(replicaId),
     });
     this.#machine = new MachineWatch({
       ...shared,

@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { PostgresServer } from "../support/postgres.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
+import { Proxy } from "./proxy.ts";
 
 const consumer = defineWorkflow({ name: "consumer", version: 1 }, async (ctx) => ctx.sleep("1d"));
 const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) => ctx.sleep(1));
@@ -29,6 +30,37 @@ test("a web process hands over to a worker, and a second service is told to use 
     .toMatchObject({ needsLook: "definition", blockedBy: fix });
   expect(lines.filter(({ level }) => level === "error")).toMatchObject([{ fields: { fix } }]);
 }, 300_000);
+
+test("a canary leads again at once after it has closed, but not after it has died", async () => {
+  await using server = await PostgresServer.start();
+  await using proxy = new Proxy();
+  const url = await server.createDatabase();
+  const next = defineWorkflow({ name: "order", version: 2 }, async (ctx) => ctx.sleep(1));
+  const lines: LogLine[] = [];
+  const open = (at: string, workflows: (typeof order)[]) =>
+    WorkflowRuntime.open({
+      log: postgresLog({ url: at }),
+      workflows,
+      logger: recordingLogger(lines),
+    });
+  const waits = () => lines.filter(({ message }) => message.includes("just died as the leader"));
+  await using old = await open(url, [order]);
+  const leader = () => old.cluster.info().leaderNodeId;
+  await using closed = await open(url, [order, next]);
+  await closed.runWorkflow(next);
+  await closed.close();
+  await using dying = await open(await proxy.listen(url), [order, next]);
+  await dying.runWorkflow(next);
+  expect([leader(), waits()]).toEqual([dying.nodeId, []]);
+
+  proxy.switchTo(null);
+  await expect.poll(leader, EVENTUALLY).toBe(old.nodeId);
+  await using restarted = await open(url, [order, next]);
+  await restarted.startWorkflow(next);
+  await expect.poll(waits, { timeout: 30_000 }).toHaveLength(1);
+  await old.runWorkflow(order);
+  expect(leader()).toBe(old.nodeId);
+}, 120_000);
 
 test("starts by name succeed while the only worker is replaced", async () => {
   await using server = await PostgresServer.start();
