@@ -126,7 +126,7 @@ async function nodeRun(client: ApiClient, name: RunName): Promise<SourceRun | nu
       ({ kind, attempt, nextAttemptAt }) =>
         kind === "child" || attempt > 0 || nextAttemptAt !== null,
     );
-    const isComplete = run.waitingFor === "operation";
+    const isComplete = run.waitingFor === "operation" && run.isEvicted !== true;
     return {
       events,
       runNumber,

@@ -69,6 +69,8 @@ export async function describeRun(call: Call, target: RunTarget): Promise<RunAns
     areValuesHidden: view.areHidden,
     leaderNodeId: summary.leaderNodeId,
     isGraph: isGraph(definition),
+    // A node without the code knows only the pending operations that the state records.
+    ...(summary.status === "running" && definition === undefined && { isEvicted: true as const }),
     ...others,
     metadata: view.areHidden ? {} : others.metadata,
     stack: view.areHidden ? [] : stackOf(failure, call.editor),
