@@ -140,11 +140,11 @@ describeModes(withQuickCluster(MODES, "signals alone"), (mode, test) => {
       async () => {
         const batcher = defineWorkflow({ name: "batcher", version: 1 }, async (ctx) => {
           if (shape === "after a first signal") await ctx.waitForSignal("event");
-          do {
+          for (;;) {
             while (!ctx.history.continueAsNewSuggested) await ctx.sleep("10s");
             for (const _ of range(8)) await ctx.waitForSignal("event");
-          } while (shape === "again" && !ctx.history.continueAsNewSuggested);
-          return ctx.continueAsNew();
+            if (shape !== "again" || ctx.history.continueAsNewSuggested) return ctx.continueAsNew();
+          }
         });
         await using runtime = await open([batcher], { historyEventsMax: 100 });
         const run = await runtime.startWorkflow(batcher);

@@ -5,7 +5,7 @@
 import { defineWorkflow } from "raftwork";
 import { TestCluster, TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
-import { recordingLogger } from "../support/recording-logger.ts";
+import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { range } from "../support/suite.ts";
 import { describeModes, MODES, openIn } from "./modes.ts";
 
@@ -58,7 +58,7 @@ test.each([
   ["a wait", cartOf],
   ["a handler", (book) => listingCartOf(book, () => {})],
 ])("a cart with %s books an item at whichever moment it meets the deadline", async (_, define) => {
-  const [booked, sent, lines] = [[], [], []];
+  const [booked, sent, lines]: [string[], string[], LogLine[]] = [[], [], []];
   const workflows = [define((item) => booked.push(item))];
   await using cluster = await TestCluster.open({ workflows, logger: recordingLogger(lines) });
   await Promise.all(

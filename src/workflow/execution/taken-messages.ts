@@ -263,8 +263,8 @@ export class TakenMessages {
    * Returns the signals whose handlers started after the function had returned this result, and have not done anything with them.
    * Nothing can have used those in `unused`. Other work may have read those in `doubtful` from memory.
    */
-  tooLate(result: Uint8Array): LateMessages | undefined {
-    if (this.#earlyResult === null || Buffer.compare(this.#earlyResult, result) !== 0) return;
+  tooLate(result: Uint8Array): LateMessages | null {
+    if (this.#earlyResult === null || Buffer.compare(this.#earlyResult, result) !== 0) return null;
     const { readAt } = this.#unfinished(-1);
     const late = { unused: [] as Range[], doubtful: [] as Range[] };
     for (const message of this.#open)

@@ -210,8 +210,8 @@ export const HOST_MUTANTS: readonly Mutant[] = [
   {
     ...mutant("host: child not restarted", "a fork takes the end that its parent gave a child", {
       file: "src/machine/adoption.ts",
-      original: "return isReasonOfParent(command.reason);",
-      replacement: "return !isReasonOfParent(command.reason);",
+      original: "return isByParent(command);",
+      replacement: "return !isByParent(command);",
       scenario: "a child passes to a fork and to its next run, and ends with that",
     }),
     simulator: "host",

@@ -129,7 +129,7 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   ),
   mutant("verdict: a late signal counts as used", "a page is never indexed, and nothing says so", {
     file: "src/workflow/leader/run-ends.ts",
-    original: "[...unhandledIn(executor), ...(late ?? [])]",
+    original: "[...unhandledIn(executor), ...(late?.unused ?? [])]",
     replacement: "unhandledIn(executor)",
     test: unused("a signal with start needs attention if the function %s"),
   }),
