@@ -77,7 +77,7 @@ const MISSING_GRACE_MS = 5000;
 /** Minimum machine time between two transfers for missing definitions, in ms. */
 const BETWEEN_TRANSFERS_MS = 60_000;
 /** Time after the death of a leader in which leadership does not move to its restart, in ms. */
-const AFTER_DEATH_MS = 60_000;
+export const AFTER_DEATH_MS = 60_000;
 /** Minimum time between two transfers by this node, in ms. */
 const BETWEEN_OWN_TRANSFERS_MS = 1000;
 /** Time that steps in flight get to end before the transfer, in ms. Longer ones continue under the next leader. */

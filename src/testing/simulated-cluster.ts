@@ -10,6 +10,7 @@ import type { RuntimeEvents } from "../api/events.ts";
 import { checkInterceptors, type Interceptor } from "../api/interceptors.ts";
 import { unwrapResult, unwrapUpdateResult } from "../api/run-handle.ts";
 import type { RunEnding, RunTarget, StartedUpdate, WorkflowService } from "../api/service.ts";
+import { AFTER_DEATH_MS } from "../cluster/definition-watch.ts";
 import type { RemoteDefinitions } from "../cluster/remote-definitions.ts";
 import { CommandHandlers } from "../commands/command-handlers.ts";
 import { RaftworkError, RuntimeClosedError, TestStalledError } from "../errors/index.ts";
@@ -408,7 +409,8 @@ export class SimulatedCluster {
     const condition = `${leader} ${needsOtherCode}`;
     this.#unsettledMs = isSettled || condition !== before ? 0 : this.#unsettledMs + WATCH_MS;
     const isDegraded = leader !== undefined && this.reachable.length < nodeIds.length;
-    const limitMs = isDegraded && !needsOtherCode ? SETTLE_DEGRADED_MS : SETTLE_MAX_MS;
+    const settleMs = isDegraded ? SETTLE_DEGRADED_MS : SETTLE_MAX_MS;
+    const limitMs = needsOtherCode ? AFTER_DEATH_MS + SETTLE_MAX_MS : settleMs;
     const isWriting = nodeIds.some((nodeId) => nodes.disk(nodeId).isWriting);
     if (isWriting || (!isSettled && this.#unsettledMs < limitMs)) clock.touch();
     clock.housekeeping.setTimeout(() => this.#watch(condition), WATCH_MS);

@@ -232,3 +232,18 @@ test.each(SEEDS)(
     expect(await trace()).toEqual(await trace());
   },
 );
+
+test("waits out the minute in which the only node with a run's code may not lead again", async () => {
+  const ship = (version: number) =>
+    defineWorkflow({ name: "ship", version }, async (ctx) => ctx.sleep("10s").then(() => version));
+  const [v1, v2] = [ship(1), ship(2)];
+  await using cluster = await TestCluster.open({ workflows: [v1], seed: 1, logLevel: "silent" });
+  await cluster.restart("a", { workflows: [v1, v2] });
+  await cluster.sleep("5s");
+  const run = await cluster.startWorkflow(v2);
+  await cluster.sleep("2s");
+  await cluster.restart("a");
+  const from = cluster.now();
+  expect(await run.waitForCompletion()).toBe(2);
+  expect(cluster.now() - from).toBeGreaterThan(50_000);
+});
