@@ -37,7 +37,7 @@ export interface WorkflowOptions<
   /**
    * How long an ended run is retained. Until then, a start with its `workflowId` is deduplicated; afterwards, the same start creates a new
    * run. With "forever" the run is never deleted. Raising it also applies to existing runs. A run that owes an undo stays for the
-   * runtime's `retention.age` at least.
+   * runtime's `retention.age`, but frees its id.
    * @defaultValue the runtime's `retention`, 7 days
    */
   retention?: Duration | "forever" | undefined;

@@ -45,6 +45,11 @@ export function debtOf({ owed, leftParked, unhandled }: Debts): Debt | null {
   return unhandled === undefined ? null : "messages";
 }
 
+/** True if the run owes a compensation or a saga that was cut off. Retention spares such a run for a while. */
+export function owesUndo(run: Debts): boolean {
+  return run.owed !== undefined || isCutOff(run);
+}
+
 /** True if the run was cut off inside a saga, which it still owes. */
 export function isCutOff({ leftParked }: Pick<Debts, "leftParked">): boolean {
   return leftParked?.some((key) => key.endsWith("/")) === true;

@@ -132,9 +132,7 @@ test("a short retention spares a run that owes an undo, until an operator has de
   await cluster.wait(node.getRun("deleted").delete());
   await cluster.wait(node.getRun("dismissed").dismiss());
   await cluster.wait(node.getRun("forked").fork({ cancelled: true }));
-  await cluster.wait(
-    node.startWorkflow("book", null, { workflowId: "reused", ifClosed: "startNew" }),
-  );
+  await cluster.wait(node.startWorkflow("book", null, { workflowId: "reused" }));
   await leftAfter(100);
   await cluster.wait(node.getRun("reused").cancel());
   expect(await leftAfter(12_000)).toEqual(["ignored saga", "refused failed", "reused saga"]);
