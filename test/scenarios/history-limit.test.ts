@@ -157,10 +157,27 @@ describeModes(withQuickCluster(MODES, "signals alone"), (mode, test) => {
     );
   }
 
+  test("a loop that sleeps before its first batch works off a burst", async () => {
+    const inbox = defineWorkflow({ name: "inbox", version: 1 }, async (ctx, done: unknown[]) => {
+      await ctx.sleep("1m");
+      do {
+        for (const _ of range(2)) done.push(await ctx.waitForSignal("event"));
+        if ((await ctx.step("write", () => done.length)) === 50) return done;
+      } while (!ctx.history.continueAsNewSuggested);
+      return ctx.continueAsNew(done);
+    });
+    await using runtime = await open([inbox], LIMIT);
+    const run = await runtime.startWorkflow(inbox, []);
+    for (const event of range(50)) await run.signal("event", event);
+    expect(await run.waitForCompletion()).toEqual(range(50));
+    expect((await run.describe()).runNumber).toBeLessThan(8);
+  });
+
   test("a loop that loads its state first works off a backlog after a run that took a batch", async () => {
     const inbox = defineWorkflow({ name: "inbox", version: 1 }, async (ctx, done: unknown[]) => {
       if (done.length === 0) {
         await ctx.waitForSignal("go");
+        await ctx.condition(() => ctx.history.continueAsNewSuggested);
         for (const _ of range(3)) done.push(await ctx.waitForSignal("event"));
         return ctx.continueAsNew(done);
       }

@@ -259,7 +259,9 @@ export class Continuation {
   #hasWarned = false;
   /** True once a condition has seen the suggestion. Other reads do not count, because a query or a logger makes them on one node only. */
   #wasSuggested = false;
-  /** Number of signals that waits have taken before continuing was first suggested, and from then on. */
+  /** True once the function has read a suggestion. That may differ between nodes, so only the leader's `tookBatch` depends on it. */
+  #hasReadSuggestion = false;
+  /** Number of signals that waits have taken before that, and since. */
   #takenBefore = 0;
   #takenAfter = 0;
 
@@ -363,20 +365,23 @@ export class Continuation {
    * Taking a batch of them ends that, but does not withdraw a suggestion that the function has waited for.
    */
   get isSuggested(): boolean {
-    return this.#suggests(this.#executor.state === "evaluating");
+    const { state } = this.#executor;
+    const isSuggested = this.#suggests(state === "evaluating");
+    if (isSuggested && state !== "querying") this.#hasReadSuggestion = true;
+    return isSuggested;
   }
 
   /**
-   * True if the function has let its signals pile up until continuing was suggested, and has then taken a batch of them. The next run will
+   * True if the function has let its signals pile up until it read the suggestion, and has then taken a batch of them. The next run will
    * do the same, so the signals that it inherits count in full. Otherwise each run would wait for more of them than it takes.
    */
   get tookBatch(): boolean {
-    return this.#takenAfter > Math.max(this.#takenBefore, 1);
+    return this.#takenAfter > this.#takenBefore;
   }
 
   /** Called when a wait takes a signal. */
   signalTaken(): void {
-    if (this.#takenAfter > 0 || this.#suggests(false)) this.#takenAfter += 1;
+    if (this.#hasReadSuggestion) this.#takenAfter += 1;
     else this.#takenBefore += 1;
   }
 
