@@ -101,14 +101,14 @@ async function open(workflow, ...others) {
 }
 
 test.each([
-  ["sleeps", (own) => own.sleep("10m"), false],
-  ["is exclusive and runs a step", slowStep, true],
+  ["sleeps", (own) => own.sleep("10m")],
+  ["runs a step", slowStep],
 ])(
-  "an item that is only listed while the last handler %s is booked",
-  async (_, audit, exclusive) => {
+  "an item that is only listed while the last exclusive handler %s is booked",
+  async (_, audit) => {
     const booked = [];
     await using runtime = await open(
-      listingCartOf((item) => booked.push(item), audit, { exclusive }),
+      listingCartOf((item) => booked.push(item), audit, { exclusive: true }),
     );
     await returnedCart(runtime);
     await addTo(runtime, "b");
@@ -119,6 +119,48 @@ test.each([
     expect(runtime.warnings().filter((line) => line.includes("signal"))).toEqual([]);
   },
 );
+
+test.each([
+  ["a handler's wait", (own) => own.waitForSignal("add", { timeout: "10m" })],
+  ["a sleeping handler", (own, skips) => own.sleep("10m").then(() => skips.pop())],
+])(
+  "a late signal that keeps %s from shipping does not stop the next order",
+  async (how, isStopped) => {
+    await using runtime = await open(
+      defineWorkflow({ name: "cart", version: 1 }, async (ctx) => {
+        const skips = [];
+        if (how.includes("sleeping")) ctx.onSignal("add", (_, skip) => void skips.push(skip));
+        ctx.onSignal("order", async (own) => {
+          if (!(await isStopped(own, skips))) await own.step("ship", () => {});
+        });
+        await ctx.sleep("1m");
+      }),
+    );
+    const order = () =>
+      runtime.startWorkflow("cart", null, { workflowId: "cart", signal: { name: "order" } });
+    await order();
+    await runtime.sleep("2m");
+    await addTo(runtime, "skip");
+    await runtime.sleep("510s");
+    await order();
+    await runtime.newest();
+    expect(runtime.executions("ship")).toBe(1);
+  },
+);
+
+test("a plain signal follows the signal with start before it into the next run", async () => {
+  const cart = defineWorkflow({ name: "cart", version: 1 }, async (ctx) => {
+    ctx.onSignal("audit", (own) => own.sleep("10m"));
+    const item = await ctx.waitForSignal("add");
+    return (await ctx.waitForSignal("remove", { timeout: "1m" })) === item ? [] : [item];
+  });
+  await using runtime = await open(cart);
+  await returnedCart(runtime);
+  await (await addTo(runtime, "b")).signal("remove", "b");
+  expect(await runtime.newest()).toMatchObject({ runNumber: 2 });
+  expect(await runtime.getRun("cart").waitForCompletion()).toEqual([]);
+  expect(runtime.warnings()).toEqual([]);
+});
 
 test("an item that a step of the last handler may have read is not booked again, and gets a warning", async () => {
   await using runtime = await open(listingCartOf(() => {}, slowStep));

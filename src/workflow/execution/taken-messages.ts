@@ -25,7 +25,7 @@ export type Fate = "unhandled" | "unknown" | "inMemory";
 type Message = Pick<ReceivedSignal, "seq" | "behind" | "name" | "keepId">;
 
 /** See `tooLate`. */
-type LateMessages = Readonly<Record<"unused" | "doubtful", readonly SeqRange[]>>;
+type LateMessages = Readonly<Record<"unused" | "unread" | "doubtful", readonly SeqRange[]>>;
 
 /** A message that a handler or a wait has got. */
 export interface Taken extends Message {
@@ -104,6 +104,8 @@ export class TakenMessages {
   #clock = 0;
   /** The last time at which anything with an effect could read the function's memory. */
   #readAt = 0;
+  /** The last time at which a handler continued after a sleep, a wait or a child. What it read then may have kept it from running a step. */
+  #wokenAt = 0;
   /** When the newest started call outside of handlers was made. Any handler may have made it, on an outer context. */
   readonly #outerAt = { work: 0, cleanUp: 0 };
   /** The function's result before the first late message. */
@@ -229,6 +231,9 @@ export class TakenMessages {
     // This includes a step that the code has given up, as in a scope that timed out. A replay cannot tell whether that had started.
     this.started(operation);
     this.#calls.delete(operation);
+    const { type } = operation.work;
+    if (this.#handlers.size > 0 && (WORK_KINDS[type].isWaiting || type === "child"))
+      this.#wokenAt = this.#clock;
     for (const owner of [call.cause, call.handler]) {
       if (owner === null || !this.#open.has(owner)) continue;
       owner.calls -= 1;
@@ -260,16 +265,22 @@ export class TakenMessages {
   }
 
   /**
-   * Returns the signals whose handlers started after the function had returned this result, and have not done anything with them.
-   * Nothing can have used those in `unused`. Other work may have read those in `doubtful` from memory.
+   * Returns the signals that were taken after the function had returned this result, and have led to no work of their own:
+   * - `doubtful`: a step or a call to another run may have read them from memory.
+   * - `unused`: nothing with an effect has.
+   * - `unread`: those of `unused` that no wait has got, and no other handler has seen. Only they can be delivered again without harm.
    */
   tooLate(result: Uint8Array): LateMessages | null {
     if (this.#earlyResult === null || Buffer.compare(this.#earlyResult, result) !== 0) return null;
     const { readAt } = this.#unfinished(-1);
-    const late = { unused: [] as Range[], doubtful: [] as Range[] };
-    for (const message of this.#open)
-      if (message.isLate && !message.isUpdate)
-        extend(message.at > readAt ? late.unused : late.doubtful, rangeOf(message));
+    const late = { doubtful: [] as Range[], unused: [] as Range[], unread: [] as Range[] };
+    for (const message of this.#open) {
+      const { at, isLate, isUpdate, handler } = message;
+      if (!isLate || isUpdate) continue;
+      extend(at > readAt ? late.unused : late.doubtful, rangeOf(message));
+      if (at > Math.max(readAt, this.#wokenAt) && handler === "returned")
+        extend(late.unread, rangeOf(message));
+    }
     return late;
   }
 

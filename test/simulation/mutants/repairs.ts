@@ -129,8 +129,8 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   ),
   mutant("verdict: a late signal counts as used", "a page is never indexed, and nothing says so", {
     file: "src/workflow/leader/run-ends.ts",
-    original: "[...unhandledIn(executor), ...(late?.unused ?? [])]",
-    replacement: "unhandledIn(executor)",
+    original: "[...unhandled, ...(late?.unused ?? [])]",
+    replacement: "unhandled",
     test: unused("a signal with start needs attention if the function %s"),
   }),
   mutant("verdict: left to a later replay", "new code ships an order again", {
