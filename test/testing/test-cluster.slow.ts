@@ -237,7 +237,7 @@ test("waits out the minute in which the only node with a run's code may not lead
   const ship = (version: number) =>
     defineWorkflow({ name: "ship", version }, async (ctx) => ctx.sleep("10s").then(() => version));
   const [v1, v2] = [ship(1), ship(2)];
-  await using cluster = await TestCluster.open({ workflows: [v1], seed: 1, logLevel: "silent" });
+  await using cluster = await TestCluster.open({ workflows: [v1], seed: 1 });
   await cluster.restart("a", { workflows: [v1, v2] });
   await cluster.sleep("5s");
   const run = await cluster.startWorkflow(v2);
