@@ -120,14 +120,19 @@ export class CachedRuns {
     return this.#options.registry.get(run.workflowName, run.workflowVersion);
   }
 
-  /** True if a run waits for its definition: this node lacks it, and either leads or knows no other member that has it. */
+  /** True if a run waits for its definition: this node lacks it, and so does the leader. While there is no leader, any other member counts. */
   awaitsDefinition(run: ActiveRun): boolean {
     if (this.definitionOf({ run }) !== undefined) return false;
     const { steps, dispatcher } = this.#options;
     if (steps === undefined || dispatcher.term !== null) return true;
     const definition = { name: run.workflowName, version: run.workflowVersion };
+    // The state still lists the workflows of this node's previous process, so those of the others may be out of date too.
+    if (isPublished(steps.workflowsOf(dispatcher.nodeId), definition)) return true;
     const others = steps.members().members.filter(({ nodeId }) => nodeId !== dispatcher.nodeId);
-    return !others.some(({ nodeId }) => isPublished(steps.workflowsOf(nodeId), definition));
+    const leader = others.filter(({ replicaId }) => replicaId === steps.replicaId());
+    return !(leader.length > 0 ? leader : others).some(({ nodeId }) =>
+      isPublished(steps.workflowsOf(nodeId), definition),
+    );
   }
 
   /**

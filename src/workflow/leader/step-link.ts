@@ -60,7 +60,7 @@ export interface StepDependencies {
   readonly voters: () => readonly { readonly nodeId: string; readonly isConnected: boolean }[];
   /** Returns the workflows that a member has published. */
   readonly workflowsOf: (nodeId: string) => readonly PublishedWorkflow[];
-  /** This node's replica id, while it leads. */
+  /** The leader's replica id, so this node's while it leads; 0 if no leader is known. */
   readonly replicaId: () => number;
   /** True if this node leads, as that replica. */
   readonly isItself: (replicaId: number) => boolean;
