@@ -182,7 +182,16 @@ test("the rows that are not encrypted have no field for a user's value", () => {
     [
       [],
       // A stub exists only on PostgreSQL, which refuses encryption, and no backup has one.
-      ["run_id", "workflow_name", "forked_to", "started_steps", "owed", "left_parked", "stub"],
+      [
+        "run_id",
+        "workflow_name",
+        "forked_to",
+        "started_steps",
+        "owed",
+        "left_parked",
+        "stub",
+        "waiting_steps",
+      ],
       ["workflow_id"],
       ["workflow_id"],
     ],
