@@ -28,6 +28,7 @@ const WARNINGS = {
   "a step failed and will be retried": "its services answer 429, and reset a connection",
   "runs wait for memory": "more steps are in flight than maxResidentRuns allows",
   "the log clock jumped": "the wall clock was stepped",
+  "steps have outlasted `drain`": "its long steps get a drain of 100 ms, and do run again",
   ...(IS_FULL && { "the disk has stalled": "writes wait behind the hashes in the thread pool" }),
 };
 
