@@ -7,9 +7,9 @@
  *
  * Nothing here is in the history. Only the leader's limits count, and they follow the executions that have run on the leader.
  */
-import v8 from "node:v8";
 import type { RunStepQueue } from "../api/queue.ts";
 import { BYTES_PER_PART, countParts, deepCopy, isContainer } from "../model/values/deep-copy.ts";
+import { threadHeap } from "../util/heap.ts";
 import { CopyBudget, lazyCopy, ORDINARY, SMALL_PARTS_MAX, shallowCopy } from "../util/lazy-copy.ts";
 import type { GraphSupport } from "../workflow/execution/context/graph-support.ts";
 import { copyValue, type GraphState } from "./graph-state.ts";
@@ -80,7 +80,7 @@ export class StateCopies {
       return { name: `raftwork:${kind}:${this.#run.workflowId}`, concurrency: 1, isNeeded: false };
     };
     const { usual, paced } = (this.#queues ??= {
-      heapParts: v8.getHeapStatistics().heap_size_limit / BYTES_PER_PART,
+      heapParts: threadHeap.bytesMax() / BYTES_PER_PART,
       usual: queue("copies"),
       paced: { ...queue("lazy-copies"), forRetries: queue("whole-copies") },
     });

@@ -1,0 +1,48 @@
+/**
+ * The size of this thread's heap, and how much of it is in use.
+ *
+ * A process aborts when its old generation is full. V8 reports only `heap_size_limit`, which adds the young generation. By default that is
+ * a small part of the heap, but it does not shrink with `--max-old-space-size`: with 128, `heap_size_limit` is 176 MiB on Node.js 20 and
+ * 320 MiB on Node.js 24. So a size that the user has set is read from where the user has set it.
+ */
+import { totalmem } from "node:os";
+import v8 from "node:v8";
+import { resourceLimits } from "node:worker_threads";
+
+/** A heap. Simulations supply their own, so that they do not depend on the garbage collector. */
+export interface Heap {
+  /** The size at which the process aborts. */
+  bytesMax(): number;
+  /** Garbage counts too, so this can fall although the program has released nothing. */
+  usedBytes(): number;
+}
+
+const MEBIBYTE = 2 ** 20;
+
+/** Read once, because a program may change `NODE_OPTIONS` for its child processes. */
+const CONFIGURED_BYTES = configuredBytes();
+
+/** The heap of the calling thread. */
+export const threadHeap: Heap = {
+  bytesMax: () => Math.min(CONFIGURED_BYTES, v8.getHeapStatistics().heap_size_limit),
+  usedBytes: () => v8.getHeapStatistics().used_heap_size,
+};
+
+/** Returns the size of the old generation that is set, in Node.js's order of precedence; Infinity if none is. */
+function configuredBytes(): number {
+  const percentage = flagValue("max-old-space-size-percentage");
+  if (percentage > 0) {
+    // Without a limit on the container, this is 0 or a huge number, depending on the version of Node.js.
+    const memoryBytes = Math.min(process.constrainedMemory() || Infinity, totalmem());
+    return Math.floor((memoryBytes * percentage) / 100);
+  }
+  const mebibytes = flagValue("max-old-space-size") || resourceLimits.maxOldGenerationSizeMb;
+  return mebibytes ? mebibytes * MEBIBYTE : Infinity;
+}
+
+/** Returns the last value of a numeric flag of Node.js; 0 if it is not set. The command line overrides `NODE_OPTIONS`. */
+function flagValue(name: string): number {
+  const flags = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ");
+  const matches = flags.replaceAll("_", "-").matchAll(new RegExp(`--${name}[= ]"?([\\d.]+)`, "g"));
+  return Number([...matches].at(-1)?.[1] ?? 0);
+}
