@@ -2,7 +2,8 @@
  * Replay in memory. ReplayedRun feeds a recorded history to a workflow function. EndedRuns uses it to answer queries to ended runs: a query
  * reads the function's local variables, which only a replay can restore.
  *
- * Invariant: at most `ENDED_MAX` ended runs are cached. Each stays for `KEEP_MS` after its last query, because more usually follow.
+ * Invariant: at most `ENDED_MAX` ended runs are cached, and several only while their histories fit into `maxResidentBytes`. Each stays for
+ * `KEEP_MS` after its last query, because more usually follow.
  */
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunEvent } from "../../model/history-event.ts";
@@ -34,10 +35,13 @@ type EndedQueryResult<T> =
   /** The code on this node takes a different path than the run did. */
   | { readonly type: "unable"; readonly blockedBy: Error };
 
-type EndedRunsOptions = Pick<ReplayOptions, "settings" | "scheduler" | "guard">;
+interface EndedRunsOptions extends Pick<ReplayOptions, "scheduler" | "guard"> {
+  readonly settings: ExecutorSettings & { readonly maxResidentBytes?: number | undefined };
+}
 
 interface CachedRun {
   readonly replayed: Promise<ReplayedRun>;
+  readonly historyBytes: number;
   /** Number of queries in progress. The run is evicted only at 0. */
   asking: number;
   timer: TimerHandle | null;
@@ -85,6 +89,7 @@ export class EndedRuns {
 
   /** Returns the cached run, replaying it if needed, and counts one more query in progress. */
   async #takeOrReplay(key: string, ended: EndedRun): Promise<CachedRun> {
+    const { historyBytes } = ended.run;
     for (;;) {
       const known = this.#cached.get(key);
       if (known !== undefined) {
@@ -94,15 +99,28 @@ export class EndedRuns {
         this.#cached.set(key, known);
         return known;
       }
-      if (this.#cached.size < ENDED_MAX || this.#evictOne()) break;
+      if (this.#hasRoom(historyBytes)) break;
+      if (this.#evictOne()) continue;
       await new Promise<void>((resolve) => {
         this.#waiting.push(resolve);
       });
     }
-    const cached: CachedRun = { replayed: this.#replay(ended), asking: 1, timer: null };
+    const cached: CachedRun = {
+      replayed: this.#replay(ended),
+      historyBytes,
+      asking: 1,
+      timer: null,
+    };
     this.#cached.set(key, cached);
     invariant(this.#cached.size <= ENDED_MAX, "more ended runs are cached than the limit allows");
     return cached;
+  }
+
+  #hasRoom(historyBytes: number): boolean {
+    const { maxResidentBytes = Infinity } = this.#options.settings;
+    const all = [...this.#cached.values()];
+    const bytes = all.reduce((sum, cached) => sum + cached.historyBytes, historyBytes);
+    return all.length === 0 || (all.length < ENDED_MAX && bytes <= maxResidentBytes);
   }
 
   async #replay({ run, definition, events }: EndedRun): Promise<ReplayedRun> {

@@ -46,8 +46,7 @@ export class TurnQueue {
   readonly #times: GroupTimes | undefined;
   readonly #onError: (error: unknown) => void;
   readonly #delays = new Set<TimerHandle>();
-  #waiting: TurnTaker[] = [];
-  #head = 0;
+  #waiting = new Fifo<TurnTaker>();
   /** The runs that are behind; null if there is none. */
   #behind: Fifo<TurnTaker> | null = null;
   /** How much more time those runs have had than the others, in ms. Within one budget of 0. */
@@ -126,12 +125,12 @@ export class TurnQueue {
     if (queuedEvents >= behindFrom && taker === this.#current) {
       (this.#behind ??= new Fifo()).add(taker);
       // `#over` schedules the turns of later events too, because a macrotask that a turn schedules waits for the next iteration.
-      const waiting = this.#waiting.length - this.#head + this.#behind.size + this.#first.length;
+      const waiting = this.#waiting.size + this.#behind.size + this.#first.length;
       const wanted = waiting + Math.min(queuedEvents - 1, SCHEDULED_MAX);
       this.#unscheduled = Math.max(this.#unscheduled, wanted - this.#scheduled);
       return;
     }
-    this.#waiting.push(taker);
+    this.#waiting.add(taker);
     if (this.#collected === null) atRoot(this.#schedule, 1);
     else this.#collected += 1;
   }
@@ -170,13 +169,12 @@ export class TurnQueue {
     for (const timer of this.#delays) this.#scheduler.clearTimeout(timer);
     this.#delays.clear();
     this.#behind = null;
-    this.#waiting = [];
-    this.#head = 0;
+    this.#waiting = new Fifo();
     this.#maybeResumePaced();
   }
 
   get #hasBacklog(): boolean {
-    return this.#waiting.length - this.#head > BACKLOG_TURNS;
+    return this.#waiting.size > BACKLOG_TURNS;
   }
 
   #maybeResumePaced(): void {
@@ -257,25 +255,15 @@ export class TurnQueue {
     const leadMs = this.#behindLeadMs + (this.#isCurrentBehind ? ms : -ms);
     this.#behindLeadMs = Math.max(-this.#turnBudgetMs, Math.min(leadMs, this.#turnBudgetMs));
     // Time that no other run has asked for is free.
-    if (this.#isCurrentBehind && this.#waiting.length === 0) this.#behindLeadMs = 0;
+    if (this.#isCurrentBehind && this.#waiting.size === 0) this.#behindLeadMs = 0;
     if (this.#behind?.size === 0) this.#behind = null;
   }
 
   #take(): TurnTaker | undefined {
     if (this.#first.length > 0) return this.#first.pop();
-    const taker = this.#waiting[this.#head];
     this.#isCurrentBehind =
-      this.#behind !== null && (taker === undefined || this.#behindLeadMs < 0);
-    if (this.#isCurrentBehind) return this.#behind?.take();
-    this.#head += 1;
-    if (this.#head >= this.#waiting.length) {
-      this.#waiting = [];
-      this.#head = 0;
-    } else if (this.#head === 4096) {
-      this.#waiting.splice(0, 4096);
-      this.#head = 0;
-    }
-    return taker;
+      this.#behind !== null && (this.#waiting.size === 0 || this.#behindLeadMs < 0);
+    return (this.#isCurrentBehind ? this.#behind : this.#waiting)?.take();
   }
 
   #fail(error: unknown): void {

@@ -26,8 +26,6 @@ export class SlowSteps {
   readonly #logger: Logger;
   /** Unordered. Each task stores its index (`inFlightAt`), because a Set would hash and allocate for every step. */
   readonly #attempts: Task[] = [];
-  /** Attempts without a timeout that were in flight at the last check. Those still in flight at the next have run for `SLOW_AFTER_MS`. */
-  #seen: readonly [task: Task, attempt: number][] = [];
   #timer: TimerHandle | null = null;
   readonly #isAlone: boolean;
   #longRunningTimer: TimerHandle | null = null;
@@ -73,7 +71,6 @@ export class SlowSteps {
     }
     this.#timer = null;
     this.#longRunningTimer = null;
-    this.#seen = [];
   }
 
   #checkLongRunning(): void {
@@ -86,20 +83,21 @@ export class SlowSteps {
     }, CHECK_INTERVAL_MS);
   }
 
+  /** Attempts that are in flight both now and at the next check have run for `SLOW_AFTER_MS`. */
   #checkSlow(): void {
-    const seen: [task: Task, attempt: number][] = [];
-    for (const task of this.#attempts) if (!isBounded(task)) seen.push([task, task.attempts]);
-    this.#seen = seen;
+    // The map is weak, because a task that ends meanwhile would keep its run in memory.
+    const seen = new WeakMap<Task, number>();
+    for (const task of this.#attempts) if (!isBounded(task)) seen.set(task, task.attempts);
     this.#timer = this.#scheduler.setTimeout(() => {
       this.#timer = null;
-      for (const [task, attempt] of this.#seen) this.#maybeWarn(task, attempt);
-      this.#seen = [];
+      for (const task of this.#attempts)
+        if (seen.get(task) === task.attempts) this.#maybeWarn(task);
       if (this.#attempts.length > 0) this.#checkSlow();
     }, SLOW_AFTER_MS);
   }
 
-  #maybeWarn(task: Task, attempt: number): void {
-    if (task.inFlightAt === null || task.attempts !== attempt || task.isKnownSlow) return;
+  #maybeWarn(task: Task): void {
+    if (task.isKnownSlow) return;
     task.isKnownSlow = true;
     const { workflowId, runNumber } = task.slot.run;
     this.#logger.warn(

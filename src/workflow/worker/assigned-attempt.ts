@@ -334,6 +334,9 @@ export class AssignedAttempt implements AttemptOwner {
   #close(end: ReportedEnd): void {
     const now = this.#options.dependencies.scheduler.now();
     this.#end = end;
+    // The attempt is remembered for a while, and these would keep its run in memory.
+    this.#operation = null;
+    this.#started = null;
     this.#heartbeats?.stop();
     this.#tookMs = this.#startedAt === null ? 0 : Math.round(now - this.#startedAt);
     this.#clearStartTimer();
