@@ -67,9 +67,17 @@ export interface RunSummary {
    * - `blocked`: its function cannot continue here; the node's log has the reason.
    * - `paused`: it is waiting for `resume`.
    * - `queue`: it is waiting in a queue and has not started executing.
+   * - `memory`: it is new, and waits until other runs have left room in this node's heap.
    * - `operation`: anything else.
    */
-  readonly waitingFor: "definition" | "operation" | "paused" | "blocked" | "queue" | null;
+  readonly waitingFor:
+    | "definition"
+    | "operation"
+    | "paused"
+    | "blocked"
+    | "queue"
+    | "memory"
+    | null;
   /** Time at which the run was paused; null if it is not paused. */
   readonly pausedAt: number | null;
   /** The reason passed to `pause`, or which step has exhausted its attempts; null if there is none. */

@@ -30,6 +30,7 @@ import type { Keys } from "../storage/encryption/cipher.ts";
 import type { GroupSnapshot } from "../storage/group/snapshot.ts";
 import { detached } from "../util/async-context.ts";
 import { writeFile } from "../util/files.ts";
+import type { Heap } from "../util/heap.ts";
 import { type IdSource, SeededIds } from "../util/ids.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
@@ -66,6 +67,8 @@ export interface ExecutionOptions {
   readonly maxResidentRuns: number;
   /** Maximum total history size of cached runs. @defaultValue no limit */
   readonly maxResidentBytes?: number | undefined;
+  /** @defaultValue none: the heap always has room */
+  readonly heap?: Heap | undefined;
   /** Maximum number of steps that this node runs at a time. @defaultValue no limit */
   readonly stepConcurrency?: number | undefined;
   /** Maximum concurrent executions of each graph node without a queue. @defaultValue no limit */

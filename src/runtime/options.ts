@@ -1,6 +1,5 @@
 /** Options of a runtime: the public form, and its validation. */
 
-import { getHeapStatistics } from "node:v8";
 import type { AnyWorkflow } from "../api/definition.ts";
 import { checkInterceptors, type Interceptor } from "../api/interceptors.ts";
 import { checkFlag, describeValue, oneOf, optionsObject } from "../api/options.ts";
@@ -17,8 +16,10 @@ import { assertWellFormed } from "../model/base/names.ts";
 import { checkLimits, type ReplicaLimits } from "../replica/options.ts";
 import { type ByteSize, bytesOf } from "../util/byte-text.ts";
 import { type Duration, parseDuration } from "../util/duration.ts";
+import { threadHeap } from "../util/heap.ts";
 import type { Logger } from "../util/logger.ts";
 import { parseSwitch } from "../util/switch-text.ts";
+import { HEAP_BYTES_PER_HISTORY_BYTE } from "../workflow/cache/eviction.ts";
 import { checkLabels } from "../workflow/execution/step-options.ts";
 import type { ClosingSignal } from "./host/closing-signals.ts";
 import { type ExternalLog, withExternalLog } from "./log-option.ts";
@@ -144,7 +145,8 @@ export interface RuntimeOptions<L = Logger> {
   idleEviction?: Duration | undefined;
   /**
    * Maximum number of runs cached in memory. Above it, waiting runs are evicted immediately, also those whose steps wait for
-   * `stepConcurrency` or a queue. A run with a step in flight stays, and woken runs wait for room. @defaultValue 10,000
+   * `stepConcurrency` or a queue. A run with a step in flight stays, and woken runs wait for room. New runs wait only if the heap is
+   * nearly full too. @defaultValue 10,000
    */
   maxResidentRuns?: number | undefined;
   /**
@@ -337,7 +339,7 @@ export function checkOptions(
     logFormat,
     workflows: checkArray("workflows", input.workflows),
     ...checkLoggers(input, logFormat, environment["NODE_ENV"] === "production"),
-    execution,
+    execution: { ...execution, heap: threadHeap },
     retention: checkRetention(input.retention),
     limits,
     turnTimeoutMs: checkTurnTimeout(input.turnTimeout ?? "10s"),
@@ -425,9 +427,8 @@ export function checkExecution(
   };
 }
 
-/** A cached run can take several times the size of its history, and the program needs memory too. */
 function defaultResidentBytes(): number {
-  return Math.floor(getHeapStatistics().heap_size_limit / 4);
+  return Math.floor(threadHeap.bytesMax() / HEAP_BYTES_PER_HISTORY_BYTE);
 }
 
 /** Validates the size limits, and makes frames large enough for the largest entry. */

@@ -299,6 +299,9 @@ function runningOf(run: StatusInput, now: number): StatusSummary {
   if (waitingFor === "queue") {
     return { mark: "waits", text: "Queued", cause: null };
   }
+  if (waitingFor === "memory") {
+    return { mark: "waits", text: "Waiting for memory to start", cause: null };
+  }
   const start = pendingOperations.find(({ key }) => key === "$start");
   if (start !== undefined) {
     const leftMs = (start.nextAttemptAt ?? now) - now;

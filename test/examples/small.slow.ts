@@ -339,6 +339,12 @@ test("orders run while the leader closes, and its payment completes", async () =
   );
 });
 
+test("an import that exceeds the heap waits, and completes", async () => {
+  expect(await example("49-large-import.ts", { NODE_OPTIONS: "--max-old-space-size=128" })).toBe(
+    "The last document waits for: memory\nConverted 1500 documents.\n",
+  );
+});
+
 test("an item that arrives while its cart ends is booked by the next run", async () => {
   expect(await example("48-idle-cart.ts")).toContain(
     "Run 1 booked tea.\nSent a reminder.\nRun 2 booked a teapot.",

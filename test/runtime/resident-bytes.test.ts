@@ -2,11 +2,11 @@
  * Goal: `maxResidentBytes` limits the memory that runs hold. Method: a test runtime; the number of calls of a function shows whether its
  * run was evicted.
  */
-import { getHeapStatistics } from "node:v8";
 import { expect, test } from "vitest";
 import { defineWorkflow, InvalidArgumentError } from "../../src/index.ts";
 import { checkOptions } from "../../src/runtime/options.ts";
 import { TestRuntime } from "../../src/testing/index.ts";
+import { threadHeap } from "../../src/util/heap.ts";
 
 test("above maxResidentBytes large idle runs are evicted, small ones stay, and all of them end", async () => {
   const calls = new Map<string, number>();
@@ -40,5 +40,5 @@ test.each([0, -1, 1.5, Number.NaN, "plenty"])(
 
 test("the default is a quarter of the heap limit", () => {
   const { maxResidentBytes } = checkOptions({ dataDir: "data" }, {}).execution;
-  expect(maxResidentBytes).toBe(Math.floor(getHeapStatistics().heap_size_limit / 4));
+  expect(maxResidentBytes).toBe(Math.floor(threadHeap.bytesMax() / 4));
 });

@@ -148,7 +148,7 @@ async function graphOf(
   { workflowId, runNumber, status, waitingFor }: RunRow,
   pending: readonly PendingOperationAnswer[],
 ): Promise<Pick<RunAnswer, "graph">> {
-  if (status !== "running" || waitingFor === "queue") return {};
+  if (status !== "running" || waitingFor === "queue" || waitingFor === "memory") return {};
   const run = node.runtime.runAt({ workflowId, runNumber });
   // The description has just brought this node up to date.
   const query = (name: string): Promise<unknown> =>

@@ -3,7 +3,7 @@
  *
  * An evicted run is woken by its next event, a due retry or the start of an attempt, and then waits in WakeQueue until the cache has room.
  * If a caller or a worker needs the run, it is hydrated at once. A run whose definition is missing keeps a slot without an executor, where
- * the registration of that definition finds it.
+ * the registration of that definition finds it. A new run gets its executor at once, unless memory is short: then it waits there too.
  *
  * Hydration notes the newest seq s, reads events 0 to s, and buffers the events that arrive meanwhile, so the function gets every event
  * once, in order. Invariant: a run has at most one executor; a dropped one has no effect.
@@ -54,6 +54,8 @@ interface CachedRunsOptions extends EngineOptions {
 const EVICTED: Error = new Error("the run was evicted from the cache");
 const STALLED =
   "runs wait for memory: the cached runs are at maxResidentRuns or maxResidentBytes, and none can be evicted";
+const NEW_RUNS_WAIT =
+  "new runs wait for memory: the cached runs exceed maxResidentRuns or maxResidentBytes, and the heap is more than two thirds full; limit the runs with a `queue`, or their steps with `stepConcurrency`";
 
 /** Creates every executor of an active run on this node, and drops it for an eviction or a replay. */
 export class CachedRuns {
@@ -63,6 +65,7 @@ export class CachedRuns {
   /** Set after repeated crashes, while runs are hydrated one at a time to find the one that causes them; otherwise null. */
   #recovery: CrashLoopRecovery | null = null;
   readonly #woken: WakeQueue;
+  #hasWarnedOfNewRuns = false;
   #isClusterHeld = false;
   #stopped = false;
 
@@ -75,6 +78,7 @@ export class CachedRuns {
       idleEvictionMs,
       maxResidentRuns,
       maxResidentBytes: maxResidentBytes ?? Infinity,
+      heap: settings.heap,
       isAnchored: (slot) => this.#mayEvict(slot),
       evict: (slot) => {
         this.#evict(slot);
@@ -84,7 +88,7 @@ export class CachedRuns {
     this.#woken = new WakeQueue({
       scheduler: options.scheduler,
       cache: this.#eviction,
-      isWaiting: (slot) => slot.progress.state === "backlog" && this.#isActive(slot),
+      slotOf: (run) => options.slots.get(run),
       hydrate: (slot) => {
         if (options.guard.isRecovering) this.#recovery ??= this.#crashLoopRecovery();
         this.hydrate(slot);
@@ -96,7 +100,7 @@ export class CachedRuns {
         for (const nodeId of options.dispatcher.workers.busyNodeIds)
           void options.awaitedOn(nodeId).then(this.#loadAwaited).catch(onFatal);
       },
-      stalled: ({ run: { workflowName } }, waiting) => {
+      stalled: ({ workflowName }, waiting) => {
         options.logger.warn({ workflowName, waiting, maxResidentRuns, maxResidentBytes }, STALLED);
       },
     });
@@ -138,7 +142,7 @@ export class CachedRuns {
   /**
    * Creates the executor of a run that was just started. Returns null if its definition is not registered. Also returns null if the guard
    * suspects the run or is recovering from crashes: the start may be an entry that is applied again, whose first turn crashed the node, so
-   * the run must go through the precautions of `hydrate`.
+   * the run must go through the precautions of `hydrate`. And it returns null if the run has to wait for memory.
    */
   start(slot: RunSlot): RunExecutor | null {
     const registered = this.definitionOf(slot);
@@ -148,8 +152,21 @@ export class CachedRuns {
       this.#recovery ??= this.#crashLoopRecovery();
       return null;
     }
+    if (this.#eviction.isShortOfMemory || this.#woken.hasNewRunsOf(slot.run.workflowName)) {
+      slot.isNewAndWaiting = true;
+      this.#maybeWarnOfNewRuns(slot.run);
+      return null;
+    }
     slot.progress.started(dispatcher.term !== null);
     return this.#executor(slot, registered);
+  }
+
+  #maybeWarnOfNewRuns({ workflowName }: ActiveRun): void {
+    if (this.#hasWarnedOfNewRuns) return;
+    this.#hasWarnedOfNewRuns = true;
+    const { maxResidentRuns, maxResidentBytes, heap } = this.#options.settings;
+    const limits = { maxResidentRuns, maxResidentBytes, heapBytesMax: heap?.bytesMax() };
+    this.#options.logger.warn({ workflowName, cachedRuns: this.size, ...limits }, NEW_RUNS_WAIT);
   }
 
   /** Hydrates a run at once, for a caller or a worker, unless it is cached, is being hydrated, or has no definition. */
@@ -258,6 +275,7 @@ export class CachedRuns {
     const { dispatcher } = this.#options;
     const registered = this.definitionOf(slot);
     if (registered === undefined || slot.executor !== null || this.#stopped) return;
+    slot.isNewAndWaiting = false;
     const { workflowId } = run;
     const suspicion = this.#options.guard.suspicionOf(run);
     if (suspicion !== null) {
@@ -293,9 +311,11 @@ export class CachedRuns {
       executor.append(event);
     } else {
       progress.woken(run, event);
+      // The event of an operation shows a follower that the run has started on the leader.
+      if ("key" in event.command) slot.isNewAndWaiting = false;
       // An update does not wait for room in the cache, because its caller is waiting for the handler's answer.
       if (event.command.type === "Update") this.hydrate(slot);
-      else this.hydrateSoon(slot);
+      else this.hydrateSoon(slot, slot.isNewAndWaiting && event.seq === 0 ? "start" : "event");
     }
   }
 

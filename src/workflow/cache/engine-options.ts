@@ -9,6 +9,7 @@ import type { RunEvent } from "../../model/history-event.ts";
 import type { ReplicatedLog } from "../../model/state/replicated-log.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { StateReader } from "../../model/state/state-reader.ts";
+import type { Heap } from "../../util/heap.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Random } from "../../util/random.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
@@ -91,6 +92,8 @@ export interface EngineSettings extends ExecutorSettings {
   readonly maxResidentRuns: number;
   /** Idle runs are evicted when the histories of all cached runs exceed this size. @defaultValue no limit */
   readonly maxResidentBytes?: number | undefined;
+  /** New runs wait while one of those two limits is exceeded and this heap is nearly full. @defaultValue none: they never wait */
+  readonly heap?: Heap | undefined;
   /** Maximum number of steps that this node runs at a time. @defaultValue no limit */
   readonly stepConcurrency?: number | undefined;
   /** This node's labels. A step with `runOn` is assigned only to a node that has the label it names. @defaultValue none */

@@ -17,6 +17,7 @@ import { hasUnadopted } from "../../machine/adoption.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { deferredAfter } from "../../machine/queues.ts";
 import { ChurnSet } from "../../util/churn-map.ts";
+import type { Heap } from "../../util/heap.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { Operation } from "../execution/operation.ts";
 import { WORK_KINDS } from "../execution/work-kinds.ts";
@@ -34,12 +35,18 @@ export interface EvictionOptions {
   readonly maxResidentRuns: number;
   /** Limit on the total size of the cached runs' histories; Infinity for none. */
   readonly maxResidentBytes: number;
+  /** Undefined if the heap always has room. */
+  readonly heap: Heap | undefined;
   readonly isAnchored: (slot: RunSlot) => boolean;
   readonly evict: (slot: RunSlot) => void;
   /** Called after each trim, so that waiting runs can take the room that it has made. */
   readonly trimmed: () => void;
 }
 
+/** A cached run can take several times the size of its history. */
+export const HEAP_BYTES_PER_HISTORY_BYTE = 4;
+/** The heap is short above this share. The rest is left to the runs in the cache, to those that wait, and to the application. */
+const HEAP_SHARE_MAX = 2 / 3;
 /** Sweeps per `idleEvictionMs`, so an idle run is evicted at most a quarter of that late. */
 const SWEEPS = 4;
 const SWEEP_MIN_MS = 10;
@@ -58,6 +65,8 @@ export class Eviction {
   readonly #cached = new ChurnSet<RunSlot>();
   readonly #sweepMs: number;
   #bytes = 0;
+  /** History bytes of the cached runs that have not had a turn, and so have not decoded their values into the heap. */
+  #loadingBytes = 0;
   #sweeps = 0;
   /** Number of turns and new runs since `trimSoon` last brought a trim forward. It estimates how many runs may have become evictable. */
   #activity = 0;
@@ -80,6 +89,17 @@ export class Eviction {
     return !this.#isWithin(1);
   }
 
+  /**
+   * True while a limit is exceeded and the heap is short. Only then do new runs wait: at the limits alone, programs that have more runs at
+   * work on a large heap would time out or hang.
+   */
+  get isShortOfMemory(): boolean {
+    const { heap } = this.#options;
+    if (heap === undefined || !this.isFull) return false;
+    const expectedBytes = heap.usedBytes() + this.#loadingBytes * HEAP_BYTES_PER_HISTORY_BYTE;
+    return expectedBytes > heap.bytesMax() * HEAP_SHARE_MAX;
+  }
+
   /** Returns how much of the cache a run takes, in millionths: by count or by bytes, whichever is more. */
   sharePpmOf({ run }: RunSlot): number {
     const { maxResidentRuns, maxResidentBytes } = this.#options;
@@ -92,14 +112,16 @@ export class Eviction {
     this.#cached.add(slot);
     slot.cachedBytes ??= 0;
     this.active(slot);
+    this.#setLoading(slot, slot.run.historyBytes);
     this.#armSweep();
     this.#armTrim();
   }
 
-  /** Restarts a run's idle time, and accounts for the growth of its history. */
+  /** Called after each turn. Restarts the run's idle time, and accounts for the growth of its history. */
   active(slot: RunSlot): void {
     slot.activeAt = this.#sweeps;
     this.#activity += 1;
+    this.#setLoading(slot, 0);
     const { cachedBytes, run } = slot;
     if (cachedBytes === null || cachedBytes === run.historyBytes) return;
     this.#bytes += run.historyBytes - cachedBytes;
@@ -111,6 +133,12 @@ export class Eviction {
     this.#cached.delete(slot);
     this.#bytes -= slot.cachedBytes ?? 0;
     slot.cachedBytes = null;
+    this.#setLoading(slot, 0);
+  }
+
+  #setLoading(slot: RunSlot, bytes: number): void {
+    this.#loadingBytes += bytes - slot.loadingBytes;
+    slot.loadingBytes = bytes;
   }
 
   /**

@@ -73,6 +73,7 @@ export class RunStatusReader {
     if (this.#cachedRuns.awaitsDefinition(run)) return "definition";
     if (this.#slots.get(run)?.executor?.state === "blocked") return "blocked";
     if (run.pauseSeq !== null) return "paused";
+    if (this.#slots.get(run)?.isNewAndWaiting === true) return "memory";
     return waitingQueueEntry(run) === undefined ? "operation" : "queue";
   }
 
@@ -96,8 +97,9 @@ export class RunStatusReader {
     const waitingFor = this.waitingFor(run);
     const active = this.#slots.active(run);
     const hasCode = active && this.#cachedRuns.definitionOf({ run: active }) !== undefined;
-    // A run that waits in a queue has not started anything, so it is not worth loading. In the other two cases it cannot be loaded.
-    const isHere = !this.#isStopped() && hasCode && waitingFor !== "queue";
+    // A run that waits in a queue or for memory has not started anything, so it is not worth loading. In the other two cases it cannot be loaded.
+    const isHere =
+      !this.#isStopped() && hasCode && waitingFor !== "queue" && waitingFor !== "memory";
     const slot = isHere ? this.#slots.wake(run) : undefined;
     if (slot !== undefined) {
       this.#cachedRuns.hydrate(slot);

@@ -1,7 +1,7 @@
 /**
  * WakeQueue has the evicted runs that have work to do, and hydrates them a few at a time while the cache is within its limits. A signal to
  * an evicted run, for example, goes from `AppliedEffects` to `CachedRuns.append`, which puts the run here in the state `backlog`. A run
- * that a caller or a worker needs skips this queue.
+ * that a caller or a worker needs skips this queue. New runs come here only while memory is short, and wait only as long as it is.
  *
  * Runs wait in lanes, which are served round-robin. No lane is shared by two workflows, so that a burst of one does not delay the others.
  * Closing runs have lanes of their own, because their workflow ids accept no message until their last handlers are through.
@@ -10,8 +10,9 @@
  * - While the cache is full, the leader checks four times a second which runs the running steps wait for, and loads one for each step.
  * - The lanes share a reserve beyond the limits, and each lane can use it for at least one run.
  * - A lane that has not moved for {@link STALL_CHECKS} checks has stalled. The leader then extends its reserve by one run, until the lane
- *   is empty.
+ *   is empty. It does not while memory is short, because steps that are merely slow would then end the process.
  */
+import type { ActiveRun } from "../../machine/effects.ts";
 import { Fifo } from "../../util/fifo.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { RunSlot } from "../leader/run-slot.ts";
@@ -19,9 +20,9 @@ import type { Eviction } from "./eviction.ts";
 
 /**
  * Why a run waits. `backlog`: a new process or leader must replay it. `step`: its waiting step has got a worker or has timed out. `event`:
- * it has a new event, or a retry is due.
+ * it has a new event, or a retry is due. `start`: it is new, and memory is short.
  */
-export type WakeReason = "backlog" | "step" | "event";
+export type WakeReason = "backlog" | "step" | "event" | "start";
 
 /** Maximum number of runs that are replaying at a time. */
 const REPLAYS_MAX = 64;
@@ -32,9 +33,9 @@ const STALL_CHECKS = 20;
 
 interface WakeQueueOptions {
   readonly scheduler: Scheduler;
-  readonly cache: Pick<Eviction, "isFull" | "sharePpmOf" | "trimSoon">;
-  /** False if a queued run has ended or was hydrated by other means. It is dropped when it reaches the front of its lane. */
-  readonly isWaiting: (slot: RunSlot) => boolean;
+  readonly cache: Pick<Eviction, "isFull" | "isShortOfMemory" | "sharePpmOf" | "trimSoon">;
+  /** Returns the slot of a run; undefined if it has none, as after its end. */
+  readonly slotOf: (run: ActiveRun) => RunSlot | undefined;
   readonly hydrate: (slot: RunSlot) => void;
   /** True during a drain. The `backlog` lanes stop then, because their runs could start no steps and would only fill the cache. */
   readonly isDraining: () => boolean;
@@ -43,11 +44,15 @@ interface WakeQueueOptions {
   /** Hydrates runs that running steps wait for (the first rule above). Called at each check while the cache is full. */
   readonly loadAwaited: () => void;
   /** Warns the operator when a lane first stalls, with the run at its front and the number of runs in it. */
-  readonly stalled: (next: RunSlot, waiting: number) => void;
+  readonly stalled: (next: ActiveRun, waiting: number) => void;
 }
 
 class Lane {
-  waiting: Fifo<RunSlot> = new Fifo();
+  /**
+   * A run that has ended or was hydrated by other means is dropped only when it reaches the front. Its slot would keep its executor in
+   * memory until then, so the lane has the runs.
+   */
+  waiting: Fifo<ActiveRun> = new Fifo();
   /** How much of the reserve this lane's cached runs take, in millionths of the cache's limits. */
   usedPpm = 0;
   /** After a stall, a limit for `usedPpm` that lets one more run in; otherwise 0. */
@@ -59,6 +64,10 @@ class Lane {
   constructor(reason: WakeReason) {
     this.reason = reason;
   }
+}
+
+function laneKey(reason: WakeReason, workflowName: string, isClosing: boolean): string {
+  return `${reason} ${isClosing} ${workflowName}`;
 }
 
 /** Decides which woken run is hydrated next, and when. */
@@ -82,11 +91,18 @@ export class WakeQueue {
     if (reason === "event" && slot.isWoken) return;
     slot.isWoken ||= reason === "event";
     const isClosing = reason !== "backlog" && slot.run.is("closing");
-    const key = `${reason} ${isClosing} ${slot.run.workflowName}`;
+    const key = laneKey(reason, slot.run.workflowName, isClosing);
     const lane = this.#lanes.get(key) ?? new Lane(reason);
     this.#lanes.set(key, lane);
     this.#turns.add(lane);
-    lane.waiting.add(slot);
+    lane.waiting.add(slot.run);
+  }
+
+  /** True if new runs of this workflow are waiting, which a newer one must not overtake. */
+  hasNewRunsOf(workflowName: string): boolean {
+    if (this.#turns.size === 0) return false;
+    const lane = this.#lanes.get(laneKey("start", workflowName, false));
+    return lane !== undefined && this.#turns.has(lane);
   }
 
   /** Empties all lanes, or only the `backlog` ones, which a new leader fills again in order. */
@@ -114,7 +130,7 @@ export class WakeQueue {
       if (slot === undefined) lane.extendedPpm = 0;
       else {
         this.#turns.add(lane);
-        this.#take(lane);
+        this.#take(lane, slot);
         this.#hydrate(slot, lane);
       }
     }
@@ -123,28 +139,35 @@ export class WakeQueue {
   }
 
   #firstOf(lane: Lane): RunSlot | undefined {
-    for (;;) {
-      const { first } = lane.waiting;
-      if (first === undefined || this.#options.isWaiting(first)) return first;
-      this.#take(lane);
+    for (let run = lane.waiting.first; run !== undefined; run = lane.waiting.first) {
+      const slot = this.#options.slotOf(run);
+      if (slot?.progress.state === "backlog") return slot;
+      this.#take(lane, slot);
     }
+    return undefined;
   }
 
-  #take(lane: Lane): void {
-    const slot = lane.waiting.take();
+  #take(lane: Lane, slot: RunSlot | undefined): void {
+    lane.waiting.take();
     if (slot !== undefined && lane.reason === "event") slot.isWoken = false;
   }
 
   #hasRoom({ usedPpm, extendedPpm, reason }: Lane): boolean {
-    const { cache, isDraining } = this.#options;
-    if (this.#replays >= REPLAYS_MAX || (reason === "backlog" && isDraining())) return false;
-    return !cache.isFull || usedPpm < Math.max(RESERVE_PPM / this.#turns.size, extendedPpm);
+    if (this.#replays >= REPLAYS_MAX) return false;
+    if (reason === "backlog" && this.#options.isDraining()) return false;
+    const reservePpm = Math.max(RESERVE_PPM / this.#turns.size, extendedPpm);
+    return usedPpm < reservePpm || !this.#isFullFor(reason);
+  }
+
+  #isFullFor(reason: WakeReason): boolean {
+    const { cache } = this.#options;
+    return reason === "start" ? cache.isShortOfMemory : cache.isFull;
   }
 
   #hydrate(slot: RunSlot, lane: Lane): void {
     const { cache, hydrate } = this.#options;
     lane.hasMoved = true;
-    if (cache.isFull && !this.#inReserve.has(slot)) {
+    if (this.#isFullFor(lane.reason) && !this.#inReserve.has(slot)) {
       const sharePpm = cache.sharePpmOf(slot);
       this.#inReserve.set(slot, { lane, sharePpm });
       lane.usedPpm += sharePpm;
@@ -186,9 +209,9 @@ export class WakeQueue {
     const isStuck = cache.isFull && isDispatching() && !isDraining();
     for (const lane of this.#turns) {
       const { first, size } = lane.waiting;
-      if (isStuck && !lane.hasMoved && first !== undefined) {
+      if (isStuck && !lane.hasMoved && first !== undefined && lane.reason !== "start") {
         if (lane.extendedPpm === 0) stalled(first, size);
-        lane.extendedPpm = lane.usedPpm + 1;
+        lane.extendedPpm = lane.usedPpm + (cache.isShortOfMemory ? 0 : 1);
       }
       lane.hasMoved = false;
     }

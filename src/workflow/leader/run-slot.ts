@@ -35,6 +35,8 @@ export class RunSlot {
   isRecovering = false;
   /** True while the run waits in the WakeQueue because of an event or a timer, so that further events do not queue it again. */
   isWoken = false;
+  /** True if the run found memory short at its start, and has not been executed since, as far as this node knows. */
+  isNewAndWaiting = false;
   /** On the leader: the linked list of the steps that kept waiting for a worker when the run was evicted (backlog.ts). */
   evictedSteps: EvictedStep | null = null;
   /** Number of the run's step functions still running here, even if aborted. They use its executor, so the run is not evicted until 0. */
@@ -47,6 +49,8 @@ export class RunSlot {
   activeAt = 0;
   /** Bytes that the run counts towards the cache's limit; null while it is not cached. */
   cachedBytes: number | null = null;
+  /** Size of the history from when the run enters the cache until its first turn; otherwise 0. */
+  loadingBytes = 0;
   /** The callers that wait in `whenSettled`; null if there are none, which saves an array for each slot. */
   onSettled: SettledWaiter[] | null = null;
   #term: RunTerm | null = null;

@@ -10,6 +10,7 @@ import { EVENT_NAMES, EventHub } from "../../../src/runtime/node-events.ts";
 import type { WorkflowRuntime } from "../../../src/runtime/workflow-runtime.ts";
 import { MemoryDisk } from "../../../src/storage/memory-disk.ts";
 import { openNode } from "../../../src/testing/custom-runtime.ts";
+import type { Heap } from "../../../src/util/heap.ts";
 import { SeededIds } from "../../../src/util/ids.ts";
 import { silentLogger } from "../../../src/util/logger.ts";
 import { randomFor, type SimRandom } from "../core/random.ts";
@@ -277,6 +278,7 @@ export class HostNode {
         replay: plan.replay,
         idleEvictionMs: plan.idleEvictionMs,
         maxResidentRuns: plan.maxResidentRuns,
+        heap: simulatedHeap(plan, name),
         stepPlacement: plan.stepPlacement,
         historyLimits: HISTORY_LIMITS,
         interceptStep: (_name, fn) => (step) => {
@@ -416,4 +418,14 @@ function hasInjectedCause(error: unknown): boolean {
     if (at.message.includes("injected")) return true;
   }
   return false;
+}
+
+/** Returns a heap that is full at some readings, as a real one is until its garbage is collected. */
+function simulatedHeap({ seed, fullHeapRatio }: World["plan"], name: string): Heap {
+  const random = randomFor(seed, `heap ${name}`);
+  const bytesMax = 2 ** 30;
+  return {
+    bytesMax: () => bytesMax,
+    usedBytes: () => (random.chance(fullHeapRatio) ? bytesMax : 0),
+  };
 }

@@ -85,6 +85,8 @@ export interface HostPlan {
   readonly replay: "onEviction" | "always";
   readonly idleEvictionMs: number;
   readonly maxResidentRuns: number;
+  /** Share of the readings of the heap that find it full, so that new runs wait. */
+  readonly fullHeapRatio: number;
   readonly callTimeoutMs: number;
   readonly network: {
     readonly delayMinMs: number;
@@ -159,6 +161,7 @@ export function planOf({ seed, without = [], hasLearners = false }: PlanOptions)
     replay: random.chance(0.25) ? "always" : "onEviction",
     idleEvictionMs: random.pick([5, 40, 60_000]),
     maxResidentRuns: random.pick([1, 3, 10_000, 10_000]),
+    fullHeapRatio: randomFor(seed, "heap").pick([0, 0.5, 1]),
     callTimeoutMs: random.pick([300, 1000, 5000]),
     network: {
       delayMinMs,

@@ -1,0 +1,127 @@
+/**
+ * Goal: nothing keeps the values of a run that has ended or was evicted, even while other runs keep the node busy. Method: each function
+ * holds an object, to which the test has a weak reference.
+ */
+import { setImmediate } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import { describe, expect, test } from "vitest";
+import type { WorkflowContext } from "../../../src/api/context.ts";
+import { defineWorkflow } from "../../../src/api/definition.ts";
+import { TestCluster } from "../../../src/testing/test-cluster.ts";
+import { TestRuntime } from "../../../src/testing/test-runtime.ts";
+import { noGuard } from "../../../src/workflow/execution/run-guard.ts";
+import { TurnQueue, type TurnTaker } from "../../../src/workflow/execution/turn-queue.ts";
+import { LoopScheduler } from "../../support/loop-scheduler.ts";
+import { range } from "../../support/suite.ts";
+
+setFlagsFromString("--expose-gc");
+const collectGarbage: () => void = runInNewContext("gc");
+
+/** A workflow whose function keeps its input for as long as it can be queried. */
+function keeper(body: (ctx: WorkflowContext) => Promise<unknown>) {
+  const inputs: WeakRef<object>[] = [];
+  const workflow = defineWorkflow({ name: "keeper", version: 1 }, async (ctx, input: object) => {
+    inputs.push(new WeakRef(input));
+    ctx.onQuery("keys", () => Object.keys(input));
+    await body(ctx);
+    return Object.keys(input);
+  });
+  const countKept = (): number => {
+    collectGarbage();
+    return inputs.filter((input) => input.deref() !== undefined).length;
+  };
+  return { workflow, countKept };
+}
+
+const BODIES: Record<string, (ctx: WorkflowContext) => Promise<unknown>> = {
+  "a step": (ctx) => ctx.step("work", () => 1),
+  "a step with timeouts": (ctx) =>
+    ctx.step("work", ({ heartbeat }) => heartbeat(), {
+      timeout: "1h",
+      totalTimeout: "1d",
+      heartbeatTimeout: "1h",
+    }),
+  "a step on another node": (ctx) => ctx.step("work", () => 1, { runOn: "others" }),
+  "a retried step": (ctx) =>
+    ctx.step("work", ({ attempt }) => attempt > 1 || Promise.reject(new Error("busy"))),
+  "a stream": (ctx) => ctx.step("work", ({ stream }) => stream("lines").write("one")),
+  "a saga that fails": (ctx) =>
+    ctx.saga("order", async (saga) => {
+      await saga.step("charge", () => 1, { compensate() {} });
+      throw new Error("no carrier");
+    }),
+  "an eviction in a long sleep": (ctx) => ctx.step("work", () => 1).then(() => ctx.sleep("1d")),
+};
+
+describe.each([
+  { name: "one node", open: TestRuntime.open },
+  { name: "three nodes", open: TestCluster.open },
+])("on $name", ({ open }) => {
+  test.each(Object.entries(BODIES))("runs are garbage after %s", async (_, body) => {
+    const { workflow, countKept } = keeper(body);
+    await using runtime = await open({ workflows: [workflow], idleEviction: "100ms" });
+    await runtime.startWorkflows(
+      workflow,
+      range(20).map((at) => ({ input: { at } })),
+    );
+    await runtime.sleep("5s");
+    await setImmediate();
+    expect(countKept()).toBe(0);
+  });
+});
+
+test("a run that has had its turn is garbage although the queue of turns never empties", async () => {
+  const scheduler = new LoopScheduler();
+  const onError = (error: unknown) => expect.unreachable(String(error));
+  const turns = new TurnQueue({ scheduler, guard: noGuard, turnBudgetMs: 60_000, onError });
+  const enqueue = (isBusy: boolean): WeakRef<TurnTaker> => {
+    const taker: TurnTaker = {
+      run: { workflowId: "one", runNumber: 1 },
+      turn() {},
+      drained: () => isBusy && turns.enqueue(taker),
+    };
+    turns.enqueue(taker);
+    return new WeakRef(taker);
+  };
+  const ended = [...range(20).map(() => false), true, true].map(enqueue).slice(0, 20);
+  scheduler.iterate();
+  await setImmediate();
+  collectGarbage();
+  expect(ended.filter((taker) => taker.deref() !== undefined)).toEqual([]);
+  turns.stop();
+});
+
+test("a run is garbage if a query has let it overtake the woken runs that still wait", async () => {
+  const { workflow, countKept } = keeper(async (ctx) => {
+    await ctx.waitForSignal("go");
+    if (ctx.workflowId !== "last") await ctx.step("hang", () => new Promise(() => {}));
+  });
+  const other = defineWorkflow({ name: "other", version: 1 }, async (ctx) => {
+    await ctx.sleep(1);
+  });
+  const options = { maxResidentRuns: 2, idleEviction: "100ms", stepGrace: 0 } as const;
+  await using runtime = await TestRuntime.open({ workflows: [workflow, other], ...options });
+  const ids = [...range(10).map(String), "last"];
+  for (const workflowId of ids) await runtime.startWorkflow(workflow, {}, { workflowId });
+  await runtime.sleep("1s");
+  for (const id of ids) await runtime.getRun(id).signal("go");
+  await runtime.getRun("last").query("keys");
+  await runtime.getRun("last").waitForCompletion();
+  // The process keeps the one wait that was awaited last.
+  await runtime.runWorkflow(other);
+  await setImmediate();
+  expect(countKept()).toBe(runtime.executions("hang"));
+});
+
+test("queries keep no more ended runs in memory than maxResidentBytes allows", async () => {
+  const { workflow, countKept } = keeper(async () => {});
+  await using runtime = await TestRuntime.open({ workflows: [workflow], maxResidentBytes: 25_000 });
+  const input = { text: "x".repeat(10_000) };
+  const runs = await Promise.all(range(8).map(() => runtime.startWorkflow(workflow, input)));
+  await runtime.sleep("1s");
+  const answers = await Promise.all(runs.map((run) => run.query("keys")));
+  expect(answers).toEqual(Array(8).fill(["text"]));
+  await setImmediate();
+  expect(countKept()).toBeLessThanOrEqual(2);
+});

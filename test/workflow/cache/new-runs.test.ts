@@ -1,0 +1,196 @@
+/**
+ * Goal: new runs wait only while memory is short, and then lose nothing by it. Method: complete nodes on virtual time, with a heap that
+ * holds a number of cached runs. The runs of an import wait in a step until the test lets their service answer.
+ */
+import { describe, expect, test } from "vitest";
+import { type AnyWorkflow, defineWorkflow } from "../../../src/api/definition.ts";
+import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+import { TestCluster } from "../../../src/testing/test-cluster.ts";
+import type { TestRuntimeOptions } from "../../../src/testing/test-runtime.ts";
+import { deferred } from "../../support/promises.ts";
+import { type LogLine, recordingLogger } from "../../support/recording-logger.ts";
+
+const RUN_BYTES = 1_000_000;
+const IDS = Array.from({ length: 60 }, (_, at) => `r${`${at}`.padStart(2, "0")}`);
+/** Two thirds of a heap for 30 runs, the run that exceeds them, and the reserve. */
+const ALLOWED = 22;
+
+class Nodes extends TestCluster {
+  readonly cluster: SimulatedCluster;
+  readonly lines: LogLine[];
+  readonly service = deferred();
+  /** The attempts of the import's step, in order. */
+  readonly calls: string[] = [];
+  readonly convert = defineWorkflow({ name: "convert", version: 1 }, async (ctx) => {
+    ctx.logger.info({}, "converting");
+    ctx.onUpdate("ping", { handle: () => "pong" });
+    const notes: unknown[] = [];
+    ctx.onSignal("note", (_, note) => void notes.push(note));
+    const call = ({ attempt }: { attempt: number }) => {
+      this.calls.push(`${ctx.workflowId} ${attempt}`);
+      return this.service.promise;
+    };
+    await ctx.step("call", call, { retry: { maximumAttempts: 1 } });
+    return notes;
+  });
+
+  constructor(count: number, { heapRuns = 30, ...options }: Options = {}) {
+    const lines: LogLine[] = [];
+    const nodeIds = ["a", "b", "c"].slice(0, count);
+    const defaults = { maxResidentRuns: 10, stepGrace: 0, logger: recordingLogger(lines) };
+    const cluster: SimulatedCluster = new SimulatedCluster(
+      nodeIds,
+      { ...defaults, ...options },
+      {
+        nodeOptions: (nodeId, node) => {
+          // The count is not known while the node opens.
+          const cached = () => (this.#isOpen(nodeId) ? this.#cachedOn(nodeId) : 0);
+          const heap = {
+            bytesMax: () => heapRuns * RUN_BYTES,
+            usedBytes: () => cached() * RUN_BYTES,
+          };
+          return { ...node, execution: { ...node.execution, heap } };
+        },
+      },
+    );
+    super(cluster);
+    this.cluster = cluster;
+    this.lines = lines;
+  }
+
+  /** The most runs that any node has cached. */
+  get cached(): number {
+    return Math.max(...this.cluster.nodes.living.map((nodeId) => this.#cachedOn(nodeId)));
+  }
+
+  get warnings(): LogLine[] {
+    return this.lines.filter(({ level, message }) => level === "warn" && /memory/.test(message));
+  }
+
+  async startImport(others: readonly AnyWorkflow[] = [], input?: string): Promise<void> {
+    await this.cluster.open();
+    for (const workflow of [this.convert, ...others]) this.registerWorkflow(workflow);
+    const starts = IDS.map((workflowId) => ({ workflowId, input }));
+    // Starts that go through a follower together may overtake each other.
+    for (const batch of this.nodeIds.length === 1 ? [starts] : starts.map((start) => [start]))
+      await this.startWorkflows("convert", batch);
+    await this.sleep("5s");
+  }
+
+  async finish(ids: readonly string[] = IDS): Promise<void> {
+    this.service.resolve();
+    await Promise.all(ids.map((id) => this.getRun(id).waitForCompletion()));
+  }
+
+  #isOpen(nodeId: string): boolean {
+    return this.cluster.nodes.living.includes(nodeId);
+  }
+
+  #cachedOn(nodeId: string): number {
+    return this.cluster.nodes.core(nodeId).group.cachedRunCount;
+  }
+}
+
+type Options = TestRuntimeOptions & { heapRuns?: number };
+
+describe.each([1, 3])("on %d nodes, an import that exceeds the heap", (count) => {
+  test("waits for however long its service is down, and then runs as if it had not", async () => {
+    await using nodes = new Nodes(count);
+    await nodes.startImport();
+    await nodes.sleep("40s");
+    expect(nodes.calls.length).toBeGreaterThan(20);
+    expect(nodes.cached).toBeLessThanOrEqual(ALLOWED);
+    await nodes.finish();
+    const calls = count === 1 ? nodes.calls : nodes.calls.toSorted();
+    expect(calls).toEqual(IDS.map((id) => `${id} 1`));
+    expect(nodes.lines.filter(({ message }) => message === "converting")).toHaveLength(IDS.length);
+    expect(nodes.lines.filter(({ level }) => level === "error")).toEqual([]);
+  });
+
+  test("causes one warning on each node, which names the remedies", async () => {
+    await using nodes = new Nodes(count);
+    await nodes.startImport();
+    await nodes.sleep("15s");
+    await nodes.finish();
+    const message = expect.stringMatching(/`queue`.*`stepConcurrency`/);
+    const warning = { message, fields: { workflowName: "convert", maxResidentRuns: 10 } };
+    expect(nodes.warnings).toMatchObject(Array(count).fill(warning));
+  });
+
+  test("says which runs wait, and does not load them for that", async () => {
+    await using nodes = new Nodes(count);
+    await nodes.startImport();
+    const { cached } = nodes;
+    const expected = IDS.map((_, at) => (at < cached ? "operation" : "memory"));
+    const described = await Promise.all(IDS.map((id) => nodes.getRun(id).describe()));
+    expect(described.map(({ waitingFor }) => waitingFor)).toEqual(expected);
+    const { runs } = await nodes.listRuns();
+    expect(runs.filter(({ waitingFor }) => waitingFor === "memory")).toHaveLength(
+      IDS.length - cached,
+    );
+    expect(nodes.cached).toBe(cached);
+    expect(await nodes.countNeedsLook()).toMatchObject({ all: 0 });
+  });
+
+  test("does not hold up other workflows, their children, or an update", async () => {
+    await using nodes = new Nodes(count);
+    const pay = defineWorkflow({ name: "pay", version: 1 }, async (ctx) =>
+      ctx.step("pay", () => 1),
+    );
+    const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) =>
+      Promise.all([ctx.runChild(pay), ctx.runChild(pay)]),
+    );
+    await nodes.startImport([order, pay]);
+    const from = nodes.now();
+    const results = await Promise.all([1, 2, 3].map(() => nodes.runWorkflow(order)));
+    expect(results.flat()).toEqual(Array(6).fill(1));
+    expect(await nodes.getRun("r59").update("ping")).toBe("pong");
+    expect(nodes.now() - from).toBeLessThan(1000);
+  });
+
+  test("keeps the signals of waiting runs, and runs no step of those that are ended", async () => {
+    await using nodes = new Nodes(count);
+    await nodes.startImport();
+    const signal = { name: "note", payload: 1 };
+    const late = await nodes.startWorkflow(nodes.convert, undefined, { signal });
+    await late.signal("note", 2);
+    await nodes.getRun("r58").cancel();
+    await nodes.getRun("r59").terminate();
+    await nodes.finish(IDS.slice(0, 58));
+    expect(await late.waitForCompletion()).toEqual([1, 2]);
+    await expect(nodes.getRun("r58").waitForCompletion()).rejects.toThrow("cancelled");
+    expect(nodes.calls.filter((call) => /^r5[89]/.test(call))).toEqual([]);
+  });
+
+  test("survives the death of its leader, and fails no run", async () => {
+    await using nodes = new Nodes(count);
+    await nodes.startImport();
+    await nodes.restart(await nodes.leader());
+    await nodes.sleep("40s");
+    expect(nodes.cached).toBeLessThanOrEqual(ALLOWED + 2);
+    await nodes.finish();
+  });
+});
+
+test.each([
+  { name: "the heap has room", heapRuns: 100 },
+  { name: "no limit is exceeded", maxResidentRuns: 100 },
+])("no run waits while $name", async ({ name: _, ...options }) => {
+  await using nodes = new Nodes(3, options);
+  await nodes.startImport();
+  expect([nodes.calls.length, nodes.warnings]).toEqual([IDS.length, []]);
+});
+
+test("inputs count before they are decoded, so a batch of large starts does not enter at once", async () => {
+  await using nodes = new Nodes(1, { heapRuns: 100 });
+  let most = 0;
+  const logged = nodes.lines.push.bind(nodes.lines);
+  // The first turn of each run logs a line.
+  nodes.lines.push = (line) => {
+    if (line.message === "converting") most = Math.max(most, nodes.cached - nodes.calls.length);
+    return logged(line);
+  };
+  await nodes.startImport([], "x".repeat(900_000));
+  expect(most).toBeLessThan(18);
+  await nodes.finish();
+});
