@@ -1,5 +1,6 @@
 /** The route with which a client waits for many results over one connection. */
 import * as v from "valibot";
+import { listOf } from "../../http/checked.ts";
 import { AWAITED_MAX } from "../../http/pending.ts";
 import { assertWellFormed } from "../../model/base/names.ts";
 import { updateRequestId } from "../../workflow/execution/context/send-ids.ts";
@@ -17,7 +18,7 @@ export const pendingRoute: Route = route({
   path: "/pending",
   role: "read",
   summary: "Returns for each of several runs and updates whether its result is still to come",
-  body: v.strictObject({ results: v.pipe(v.array(awaited), v.maxLength(AWAITED_MAX)) }),
+  body: v.strictObject({ results: listOf(awaited, AWAITED_MAX) }),
   answers: { 200: "Pending" },
   handle: async ({ node, body }) => {
     for (const { workflowId } of body.results) assertWellFormed(workflowId, "workflowId");

@@ -4,6 +4,7 @@ import { STARTS_MAX, StartWindow } from "../../api/bulk-start.ts";
 import type { CallOptions } from "../../api/run.ts";
 import { RaftworkError } from "../../errors/index.ts";
 import type { StartedAnswer, StartRunRequest, StartsAnswer } from "../../http/answers.ts";
+import { listOf } from "../../http/checked.ts";
 import { decodeStart, startEntries } from "../../http/start-body.ts";
 import type { TimerHandle } from "../../util/scheduler.ts";
 import { wait } from "../base/query-schemas.ts";
@@ -23,7 +24,7 @@ export const startsRoute: Route = route({
   summary: `Makes up to ${STARTS_MAX} starts and returns a run or a problem for each; null for one that is still in progress \`wait\` after the first success`,
   idempotencyKey: `${ONCE}. An item without \`requestId\` gets KEY.INDEX, which is also its workflow id unless it has one`,
   query: { wait },
-  body: v.strictObject({ starts: v.pipe(v.array(item), v.maxLength(STARTS_MAX)) }),
+  body: v.strictObject({ starts: listOf(item, STARTS_MAX) }),
   answers: { 200: "Starts" },
   handle: async (call) => {
     await call.caller.countItems?.(call.body.starts.length);
