@@ -247,6 +247,7 @@ describe("without auth, on this machine", () => {
     method: string,
     path: string,
     headers: Record<string, string>,
+    body = method === "POST" ? '{"workflow":"waits"}' : "",
   ): Promise<number | undefined> =>
     new Promise((resolve, reject) => {
       const url = `${open.server.url}api/v1${path}`;
@@ -255,7 +256,7 @@ describe("without auth, on this machine", () => {
         resolve(answer.statusCode);
       });
       sent.on("error", reject);
-      sent.end(method === "POST" ? '{"workflow":"waits"}' : undefined);
+      sent.end(body);
     });
   const json = { "content-type": "application/json" };
 
@@ -274,12 +275,26 @@ describe("without auth, on this machine", () => {
     ["GET", "/runs", { "x-forwarded-for": "::1, ::ffff:127.0.0.1, 127.0.0.1:4711" }, 200],
     ["POST", "/runs", json, 201],
     ["POST", "/runs", {}, 415],
+    ["POST", "/runs", { "transfer-encoding": "chunked" }, 415],
     ["POST", "/runs", { "content-type": "text/plain" }, 415],
     ["POST", "/runs", { ...json, origin: "http://elsewhere.test" }, 403],
     ["POST", "/runs", { ...json, origin: "null" }, 403],
     ["POST", "/runs", { ...json, host: "localhost:5", origin: "http://localhost:5" }, 201],
   ])("%s %s with %j is answered with %d", async (method, path, headers, status) => {
     expect(await send(method, path, headers)).toBe(status);
+  });
+
+  test.each([
+    [{}, 204],
+    [{ host: "localhost:5", origin: "http://localhost:5", "sec-fetch-site": "same-origin" }, 204],
+    [{ "content-type": "application/x-www-form-urlencoded" }, 415],
+    [{ "content-type": "text/plain" }, 415],
+    [{ origin: "http://elsewhere.test" }, 403],
+    [{ origin: "null" }, 403],
+    [{ "sec-fetch-site": "cross-site" }, 415],
+  ])("a POST without a body and with %j is answered with %d", async (headers, status) => {
+    const { workflowId } = await open.runtime.startWorkflow(waits);
+    expect(await send("POST", `/runs/${workflowId}/pause`, headers, "")).toBe(status);
   });
 });
 

@@ -24,6 +24,16 @@ test("the document is valid OpenAPI 3.1 and has every route", async () => {
   expect(documented.toSorted()).toEqual(known.toSorted());
 });
 
+test("the document requires a body only where a request without one is refused", async () => {
+  const { paths } = await apiDocument(ROUTES);
+  const bodyOf = (path: string): unknown => Object(paths[`/api/v1${path}`]?.["post"]).requestBody;
+  expect(["/runs", "/starts", "/runs/{id}/cancel"].map(bodyOf)).toMatchObject([
+    { required: true },
+    { required: true },
+    { required: false },
+  ]);
+});
+
 test("hiding values does not change the document", async () => {
   await using served = await openServed([], { auth: { anonymous: "read" }, values: "hidden" });
   expect((await served.get("/openapi.json")).body).toEqual(await apiDocument(ROUTES));

@@ -80,7 +80,11 @@ export class Access {
   /** Refuses cross-site requests (CSRF protection), except those of an origin in `cors` that `identify` has authenticated. */
   checkChange(request: Request, isAuthenticated: boolean): void {
     const type = request.headers.get("content-type") ?? "none";
-    if (request.method === "POST" && !/^application\/json\s*(;|$)/i.test(type)) {
+    if (
+      request.method === "POST" &&
+      !/^application\/json\s*(;|$)/i.test(type) &&
+      !isBare(request)
+    ) {
       const expected = "content-type: application/json";
       throw new RequestRefusedError({ status: 415, expected, found: JSON.stringify(type) });
     }
@@ -242,6 +246,16 @@ function roleCheck(
     const found = await lookUp();
     return !!found && mayDo(found.role, role);
   };
+}
+
+/**
+ * True for a request with neither a body nor a content type. A form always has a content type. A script of another site can send such a
+ * request and is refused for its origin, so a browser's request from which a proxy has removed `origin` does not count.
+ */
+function isBare({ headers }: Request): boolean {
+  if (headers.has("sec-fetch-site") && !headers.has("origin")) return false;
+  const hasBody = headers.has("transfer-encoding") || Number(headers.get("content-length")) > 0;
+  return !hasBody && !headers.has("content-type");
 }
 
 /** True for a browser's request in HTTP/1.0, which only a proxy sends. nginx does so unless it is configured, and names no client. */

@@ -1,6 +1,6 @@
 /** Generates the OpenAPI 3.1 document from the route table. */
 import type { JsonSchema } from "@valibot/to-json-schema";
-import type * as v from "valibot";
+import * as v from "valibot";
 import type { Answers } from "../../http/answer-table.ts";
 import { ownVersion } from "../../util/own-version.ts";
 import { API_PATH } from "../base/paths.ts";
@@ -158,9 +158,13 @@ function operationOf(route: Route, schemaOf: SchemaOf): object {
       VALUES,
       ...(description === undefined ? [] : [key, REQUEST_ID]),
     ],
-    ...(body === undefined
-      ? {}
-      : { requestBody: { content: { "application/json": { schema: schemaOf.request(body) } } } }),
+    ...(body && {
+      requestBody: {
+        // A missing body counts as an empty object.
+        required: !v.is(body, {}),
+        content: { "application/json": { schema: schemaOf.request(body) } },
+      },
+    }),
     responses: { ...(Object.fromEntries(responses) as object), default: PROBLEM },
   };
 }
