@@ -155,7 +155,7 @@ export class OverloadedError extends RaftworkError {
 
   constructor({ limitBytes, inFlightBytes }: { limitBytes: number; inFlightBytes: number }) {
     super(
-      `Expected at most ${limitBytes} bytes of proposals in flight (inFlightBytesMax), got ${inFlightBytes}`,
+      `Expected the proposals in flight to leave capacity for a call, got ${inFlightBytes} bytes of them. Calls may fill three quarters of ${limitBytes} bytes (inFlightBytesMax). Retry after a delay`,
     );
   }
 }

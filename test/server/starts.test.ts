@@ -5,6 +5,7 @@ import { serve } from "raftwork/server";
 import { expect, onTestFinished, test } from "vitest";
 import { silentLogger, wrapLogger } from "../../src/util/logger.ts";
 import { temporaryDirectory } from "../support/directories.ts";
+import { errorOf } from "../support/promises.ts";
 import { got } from "./support/served.ts";
 
 const job = defineWorkflow({ name: "job", version: 1 }, async (_ctx, _text?: string) => {});
@@ -97,4 +98,12 @@ test("a client keeps within a low body limit, and an oversized item fails alone"
 test("a bulk start does not fail from its own load", async () => {
   const { runtime } = await open({ inFlightBytesMax: 16_384 });
   expect(failures(await runtime.startWorkflows(job, items(100, "x".repeat(1000))))).toEqual([]);
+});
+
+test("a call that finds the log full is told the share that it has reached", async () => {
+  const { runtime } = await open({ inFlightBytesMax: 16_384 });
+  const starts = Array.from({ length: 20 }, () => runtime.startWorkflow(job, "x".repeat(1000)));
+  const { message } = await errorOf(Promise.all(starts));
+  expect(message).toContain("three quarters of 16384 bytes (inFlightBytesMax)");
+  expect(Number(/got (\d+) bytes/.exec(message)?.[1])).toBeGreaterThanOrEqual(0.75 * 16_384);
 });
