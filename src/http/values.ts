@@ -23,6 +23,8 @@ const FORMAT_RICH = 1;
 const RICH_PREFIX = '{"json":';
 /** A response with `valueBytesMax` takes no more values once it has this many bytes of them. */
 export const ANSWER_VALUE_BYTES: number = 256 * 1024;
+/** Size from which the bodies of requests take turns, in a client and in a server, in bytes. */
+export const LARGE_BODY_BYTES: number = 64 * 1024;
 const decoder = new TextDecoder();
 
 /** Returns the size limit of a body. JSON with spaces or escapes is longer than the stored value, and a body has other fields. */

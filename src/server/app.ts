@@ -8,13 +8,7 @@ import type { ServerResponse } from "node:http";
 import { Hono } from "hono";
 import * as v from "valibot";
 import { textOf as causeText } from "../errors/base.ts";
-import {
-  InvalidArgumentError,
-  NoQuorumError,
-  PayloadTooLargeError,
-  RaftworkError,
-  ValidationError,
-} from "../errors/index.ts";
+import { NoQuorumError, RaftworkError, ValidationError } from "../errors/index.ts";
 import type {
   ExactFailure,
   ForkRunRequest,
@@ -33,16 +27,16 @@ import {
 import { bodyBytesMax, exactFailure, type ValueView, withoutMessages } from "../http/values.ts";
 import { failureOf } from "../model/failure.ts";
 import { scheduleRunId } from "../schedules/schedule.ts";
-import { strictText } from "../util/file-text.ts";
-import { parseJson } from "../util/json-text.ts";
 import type { Logger } from "../util/logger.ts";
 import { activeTracing } from "../workflow/execution/tracing.ts";
 import type { Caller } from "./access/access.ts";
 import { checkRole, type RequestBindings } from "./access/access.ts";
 import { API_PATH, decodePart, pathBelow } from "./base/paths.ts";
 import { isStreamed } from "./base/streaming.ts";
+import { LargeBodies } from "./large-bodies.ts";
 import type { OpenRequests } from "./open-requests.ts";
 import type { PageFiles } from "./page-files.ts";
+import { RequestBody } from "./request-body.ts";
 import {
   REQUEST_ID,
   type RequestContext,
@@ -84,6 +78,8 @@ const PROBES: ReadonlySet<string> = new Set(["/live", "/ready", "/health", "/met
 
 /** Longest refusal, and longest id in an audit line. Every valid id is shorter. */
 const ECHO_CHARACTERS_MAX = 2048;
+/** Share of `inFlightBytesMax` that large bodies may have. It is well below the share from which the log refuses calls. */
+const LARGE_BODIES_SHARE = 1 / 4;
 /** Caller of a route that needs no authentication. */
 const UNAUTHENTICATED: Caller = { name: "nobody", role: "metrics", hasSession: false };
 
@@ -97,10 +93,15 @@ export class ServerApp {
   readonly #seesValues = new WeakSet<Request>();
   /** JSON bodies of successful responses. In a Response, each would cost a web stream. */
   readonly #bodies = new WeakMap<Request, string | Buffer>();
+  /** Reads have a limit of their own, so that the queries of a stuck run delay no change. */
+  readonly #large: Readonly<Record<"changes" | "reads", LargeBodies>>;
 
   constructor(options: ServerAppOptions) {
     this.#options = options;
     const { basePath, node } = options;
+    const { inFlightBytesMax, scheduler } = node.core.group.callContext.parts;
+    const large = () => new LargeBodies(inFlightBytesMax * LARGE_BODIES_SHARE, scheduler);
+    this.#large = { changes: large(), reads: large() };
     const hono = new Hono<{ Bindings: RequestBindings }>({
       getPath: (request) => pathBelow(basePath, request.url),
     });
@@ -207,8 +208,12 @@ export class ServerApp {
     const isAudited = isChange(route) || role === "admin";
     const requestId = request.headers.get("x-request-id") ?? "";
     const id = REQUEST_ID.test(requestId) ? requestId : randomUUID();
+    const large = isChange(route) ? this.#large.changes : this.#large.reads;
     const answer = (): Promise<Response> =>
-      this.#options.open.watch(context, (signalOf) => this.#answer(route, context, id, signalOf));
+      this.#options.open.watch(context, (signalOf) => {
+        const sent = new RequestBody(context, large, signalOf);
+        return this.#answer(route, context, id, sent).finally(() => sent.release());
+      });
     if (!isAudited) return answer();
     try {
       const response = await answer();
@@ -225,7 +230,7 @@ export class ServerApp {
     route: Route,
     context: RequestContext,
     auditId: string,
-    signalOf: () => AbortSignal,
+    sent: RequestBody,
   ): Promise<Response> {
     const { request, env, caller, about } = context;
     const { access, basePath, node } = this.#options;
@@ -245,7 +250,7 @@ export class ServerApp {
       checked(requestIdSchema, requestId, "requestId") ?? request.headers.get("idempotency-key");
     const exact = checked(v.optional(v.picklist(["plain", "exact"])), values, "values");
     const limitBytes = bodyBytesMax(node.core.payloadBytesMax);
-    const body = route.body === undefined ? {} : await readBody(context, route.body, limitBytes);
+    const body = route.body === undefined ? {} : await sent.read(route.body, limitBytes);
     const { afterFailure } = body as Pick<ForkRunRequest, "afterFailure">;
     if (afterFailure !== undefined) about.afterFailure = afterFailure;
     const view = { isExact: exact === "exact", areHidden: access.areValuesHidden(caller) };
@@ -259,9 +264,10 @@ export class ServerApp {
       path,
       query,
       body: body as never,
+      releaseBody: () => sent.release(),
       request,
       get abortSignal() {
-        return signalOf();
+        return sent.signalOf();
       },
       env,
       view,
@@ -507,41 +513,4 @@ function problemResponse(error: unknown, view?: ValueView, hint?: string): Respo
 
 function problem(fields: Omit<ProblemAnswer, "type">): ProblemAnswer {
   return { type: `urn:raftwork:error:${fields.code}`, ...fields };
-}
-
-// Reads and validates request bodies and parameters.
-
-/**
- * Parses a request body and validates it against the schema. An empty body counts as `{}`.
- *
- * @throws {InvalidArgumentError} if it is not UTF-8 JSON, has an integer that would be rounded, or does not match the schema.
- * @throws {PayloadTooLargeError} if it exceeds `limitBytes`; the rest is not read.
- */
-async function readBody<T>(
-  context: RequestContext,
-  schema: v.GenericSchema<unknown, T>,
-  limitBytes: number,
-): Promise<T> {
-  const text = await textOf(context, limitBytes);
-  const parsed = parseJson(text === "" ? "{}" : text);
-  if (parsed.type !== "value") throw new InvalidArgumentError({ field: "the body", ...parsed });
-  return checked(schema, parsed.value, "the body");
-}
-
-async function textOf({ request, env }: RequestContext, limitBytes: number): Promise<string> {
-  // For `body`, Hono's adapter builds a native request and two web streams. Node enforces the declared length of an untouched request.
-  const declaredBytes = Number(request.headers.get("content-length") ?? Infinity);
-  const isBounded = env.incoming?.readableFlowing === null && declaredBytes <= limitBytes;
-  const body = isBounded ? [new Uint8Array(await request.arrayBuffer())] : request.body;
-  if (body === null) return "";
-  const chunks: Uint8Array[] = [];
-  let actualBytes = 0;
-  for await (const chunk of body as AsyncIterable<Uint8Array>) {
-    actualBytes += chunk.length;
-    if (actualBytes > limitBytes) {
-      throw new PayloadTooLargeError({ field: "the body", limitBytes, actualBytes });
-    }
-    chunks.push(chunk);
-  }
-  return strictText(Buffer.concat(chunks), "the body");
 }

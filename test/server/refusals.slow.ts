@@ -1,7 +1,10 @@
 /** Goal: a refused request is audited, gets a short 4xx answer, and harms no other request. Method: HTTP requests to a real node. */
+import { readFileSync } from "node:fs";
 import { defineWorkflow } from "raftwork";
 import { serve } from "raftwork/server";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import * as v from "valibot";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { checked } from "../../src/http/checked.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { got, openServed, type Served } from "./support/served.ts";
 
@@ -67,6 +70,59 @@ test.each([
     for (const depth of [500, 1500, 3000, 6000]) expect(await statusAt(depth)).toBeLessThan(500);
     expect(await statusAt(20_000)).toBe(400);
   }
+});
+
+test("a value can be nested as deeply as the reference says", async () => {
+  const reference = readFileSync(
+    new URL("../../docs/reference/http-api.md", import.meta.url),
+    "utf8",
+  );
+  const levels = Number(/nesting of a value \| (\d+) levels/.exec(reference)?.[1]);
+  const start = (depth: number) =>
+    served.post("/runs", { workflow: "waits", input: JSON.parse(nested("[", "", "]", depth)) });
+  expect([(await start(levels)).status, (await start(levels + 1)).status]).toEqual([201, 400]);
+});
+
+test.each([
+  { path: "/starts", body: { starts: [{ workflow: "waits", id: 1 }] }, keys: "workflow, version" },
+  {
+    path: "/runs",
+    body: { workflow: "waits", signal: { name: "s", id: 1 } },
+    keys: "name, payload",
+  },
+  { path: "/queues/q/limits", body: { limits: { perKey: { id: 1 } } }, keys: "concurrency, rate," },
+  {
+    path: "/forks/preview",
+    body: { runs: [{ workflowId: "w", runNumber: 1, id: 1 }] },
+    keys: "workflowId, runNumber,",
+  },
+])("an unknown nested key for $path gets the keys of its object", async ({ path, body, keys }) => {
+  expect((await served.post(path, body)).text).toContain(`.id in the body to be one of ${keys}`);
+});
+
+test.each([
+  { path: "/starts", key: "starts" },
+  { path: "/pending", key: "results" },
+])("a list for $path that is too long or too large is told so", async ({ path, key }) => {
+  const long = await served.post(path, { [key]: Array.from({ length: 300_000 }, () => 0) });
+  expect(long.body["detail"]).toBe(
+    `Expected ${key} in the body to be a list of at most 500 items, got 300000`,
+  );
+  const body = { [key]: Array.from({ length: 220 }, () => ({ workflowId: "x".repeat(10_000) })) };
+  expect((await served.post(path, body)).body).toMatchObject({
+    code: "ERR_PAYLOAD_TOO_LARGE",
+    detail: `Expected the body to have at most 2162688 bytes, got ${JSON.stringify(body).length}. Send fewer ${key} in each request`,
+  });
+});
+
+test("the first wrong item of a list or a record ends the check", () => {
+  const check = vi.fn(() => false);
+  const wrong = v.custom(check);
+  expect(() => checked(v.array(wrong), [1, 2, 3], "it")).toThrow("Expected 0 in it");
+  expect(() => checked(v.record(v.string(), wrong), { a: 1, b: 2 }, "it")).toThrow(
+    "Expected a in it",
+  );
+  expect(check).toHaveBeenCalledTimes(2);
 });
 
 const LONG = "x ".repeat(2500);

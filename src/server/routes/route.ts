@@ -45,6 +45,8 @@ export interface RouteCall<Query, Body> extends RouteParts {
   readonly path: Readonly<Record<string, string>>;
   readonly query: Query;
   readonly body: Body;
+  /** Lets the next large body have its turn before this request is answered. Call it before a long wait that no longer needs the body. */
+  readonly releaseBody: () => void;
   readonly request: Request;
   /** Aborted when the caller disconnects or loses its role, or the server closes. */
   readonly abortSignal: AbortSignal;
