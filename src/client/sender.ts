@@ -121,8 +121,9 @@ export class Sender {
 
   /** Like `send`, but waits for a slot first. The time of the request starts then. */
   async sendIn(slots: Slots, lane: Lane, request: Outgoing): Promise<Sent> {
-    const { timeoutMs, abortSignal } = request;
-    const release = await slots.take(lane, { timeoutMs, abortSignal });
+    const { timeoutMs, abortSignal, body } = request;
+    const bodyBytes = body === undefined ? 0 : Buffer.byteLength(JSON.stringify(body));
+    const release = await slots.take(lane, bodyBytes, { timeoutMs, abortSignal });
     if (release === null) {
       const failure = `not sent, behind calls that failed: ${this.#lastFailure}`;
       return failed("unreached", new Map([[this.#options.urls.join(" or "), failure]]));

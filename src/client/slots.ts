@@ -4,13 +4,19 @@
  * A request that takes long gives up its slot, so that starts that wait for ending runs, or queries of a stuck run, do not stop other calls.
  * While fewer lanes than slots have requests in flight, the first request of another lane needs no slot, so one run cannot fill the client.
  * Invariant: at most `OPEN_PER_SLOT` + 1 requests per slot are in flight, including both kinds.
+ *
+ * The bytes of large bodies are limited too, so that they wait here, where their timeouts have not started, and not at a busy node or on a
+ * slow network. Here too the first request of a lane may pass, while such first requests are within the limit themselves.
  */
 import type { CallBounds } from "../api/service.ts";
+import { LARGE_BODY_BYTES } from "../http/values.ts";
 import { Fifo } from "../util/fifo.ts";
 import { type BoundedCall, type BoundedCalls, callWithin } from "../workflow/calls/bounded-call.ts";
 
 const SLOT_MS_MAX = 1000;
 const OPEN_PER_SLOT = 4;
+/** Further large bodies wait while this many bytes of them are in flight. */
+const LARGE_BYTES_MAX = 8 * 1024 * 1024;
 /** A timer that fires later than this shows that this process was frozen, in ms. */
 export const LATE_MS = 1000;
 
@@ -23,7 +29,9 @@ export interface Lane {
   readonly after: readonly string[];
 }
 
-type Waiting = Lane & { readonly seq: number; readonly call: BoundedCall<Release | null> };
+/** A request. `largeBytes` is the size of its body, or 0 if that is not large. */
+type Sized = Lane & { readonly largeBytes: number };
+type Waiting = Sized & { readonly seq: number; readonly call: BoundedCall<Release | null> };
 
 /** One queue of requests. */
 export class Slots {
@@ -35,6 +43,9 @@ export class Slots {
   #seq = 0;
   #taken = 0;
   #open = 0;
+  #largeBytes = 0;
+  /** The part of `#largeBytes` that was sent in lanes with no other request in flight. */
+  #firstBytes = 0;
   #answeredAt = -Infinity;
 
   constructor(size: number, dependencies: BoundedCalls) {
@@ -43,7 +54,8 @@ export class Slots {
   }
 
   get #isFull(): boolean {
-    return this.#taken >= this.#size || this.#open >= this.#size * OPEN_PER_SLOT;
+    const hasNoSlot = this.#taken >= this.#size || this.#open >= this.#size * OPEN_PER_SLOT;
+    return hasNoSlot || this.#largeBytes >= LARGE_BYTES_MAX;
   }
 
   /** True if a request must follow one that still waits in another lane. */
@@ -52,8 +64,13 @@ export class Slots {
   }
 
   /** Waits for a slot. Returns null once no request ahead has been answered for `timeoutMs`. */
-  take(lane: Lane, { timeoutMs, abortSignal }: CallBounds): Release | Promise<Release | null> {
-    if (!this.#isFull) return this.#occupy(lane);
+  take(
+    lane: Lane,
+    bodyBytes: number,
+    { timeoutMs, abortSignal }: CallBounds,
+  ): Release | Promise<Release | null> {
+    const request = { ...lane, largeBytes: bodyBytes < LARGE_BODY_BYTES ? 0 : bodyBytes };
+    if (!this.#isFull) return this.#occupy(request);
     const { scheduler } = this.#dependencies;
     return callWithin<Release | null>(
       { timeoutMs: undefined, abortSignal },
@@ -68,7 +85,7 @@ export class Slots {
           timer = scheduler.setTimeout(check, dueAt - now);
         };
         let timer = scheduler.setTimeout(check, timeoutMs);
-        const waiting = { ...lane, call, seq: (this.#seq += 1) };
+        const waiting = { ...request, call, seq: (this.#seq += 1) };
         const queue = this.#waitingByLane.get(lane.key) ?? new Fifo();
         this.#waitingByLane.set(lane.key, queue);
         for (const one of [queue, this.#waiting]) one.add(waiting);
@@ -95,17 +112,22 @@ export class Slots {
     for (const key of this.#waitingByLane.keys()) {
       if (this.#openByLane.size >= this.#size) return;
       const next = this.#first(key);
-      if (next && !this.#openByLane.has(key) && !this.isBehind(next, next.seq))
+      if (next === undefined || (next.largeBytes > 0 && this.#firstBytes >= LARGE_BYTES_MAX))
+        continue;
+      if (!this.#openByLane.has(key) && !this.isBehind(next, next.seq))
         next.call.resolve(this.#occupy(next, 0));
     }
   }
 
-  #occupy({ key }: Lane, slots: 0 | 1 = 1): Release {
+  #occupy({ key, largeBytes }: Sized, slots: 0 | 1 = 1): Release {
     const { scheduler } = this.#dependencies;
     const lanes = this.#openByLane;
+    const firstBytes = lanes.has(key) ? 0 : largeBytes;
     lanes.set(key, (lanes.get(key) ?? 0) + 1);
     this.#taken += slots;
     this.#open += slots;
+    this.#largeBytes += largeBytes;
+    this.#firstBytes += firstBytes;
     let hasSlot = slots > 0;
     const vacate = (): void => {
       if (hasSlot) this.#taken -= 1;
@@ -117,6 +139,8 @@ export class Slots {
       scheduler.clearTimeout(timer);
       if (isAnswered) this.#answeredAt = scheduler.now();
       this.#open -= slots;
+      this.#largeBytes -= largeBytes;
+      this.#firstBytes -= firstBytes;
       lanes.set(key, (lanes.get(key) ?? 0) - 1);
       if (lanes.get(key) === 0) lanes.delete(key);
       vacate();

@@ -93,6 +93,32 @@ test.each([10, 4500])("a run that is stuck for %d ms delays no other call", asyn
   expect(seen.openMax).toBeLessThanOrEqual(20);
 });
 
+const MEBIBYTE = "x".repeat(1024 * 1024);
+
+test.each([
+  { to: "one run", ms: () => 4000 },
+  { to: "many runs", ms: (at: number) => 4000 + at },
+])("large calls to $to are sent 8 MiB at a time, and small ones pass", async ({ ms }) => {
+  const { run, seen, scheduler, settled, sleep } = scripted({ concurrency: 64 });
+  const large = Array.from({ length: 32 }, (_, at) => run(ms(at)).signal("s", MEBIBYTE));
+  await settled(sleep(2000));
+  await settled(run(1).cancel());
+  expect(scheduler.now()).toBe(2001);
+  await settled(Promise.all(large));
+  expect([seen.openMax, seen.paths.length]).toEqual([8 + 1, 32 + 1]);
+});
+
+test("large calls to a stuck run keep their order, and delay none to another run", async () => {
+  const { run, seen, scheduler, settled, sleep } = scripted({ concurrency: 64 });
+  const names = Array.from({ length: 12 }, (_, at) => `s${at}`);
+  const stuck = names.map((name, at) => run(9000).signal(name, at < 10 ? MEBIBYTE : ""));
+  await settled(sleep(10));
+  await settled(run(1).signal("other", MEBIBYTE));
+  expect(scheduler.now()).toBe(11);
+  await settled(Promise.all(stuck));
+  expect(seen.paths.flatMap((path) => path.split("9000/signals/").slice(1))).toEqual(names);
+});
+
 test.each(["runs", "starts"])("a call does not pass its start in POST /%s", async (path) => {
   const { client, run, seen, settled, sleep } = scripted({}, FROZEN);
   const start = (): Promise<unknown> =>
