@@ -99,6 +99,21 @@ test("a large body waits unread, or unparsed if it has no length, and a small on
   expect(await Promise.all(large.map(({ status }) => status))).toEqual([201, 201, 201]);
 });
 
+test("a short body of many objects takes turns like a large one", async () => {
+  const { arrived, parsed, passed, post, start, hold, until } = await open();
+  await hold();
+  const { status } = post("/runs", {
+    workflow: "job",
+    input: "x",
+    memo: { rows: times(2000, () => ({})) },
+  });
+  await until(() => arrived[1]?.readableEnded === true);
+  await start("s").status;
+  expect(parsed).toEqual(["h", "s"]);
+  passed.resolve();
+  expect(await status).toBe(201);
+});
+
 test.each([false, true])("stalled uploads delay no other (chunked: %s)", async (isChunked) => {
   const { arrived, lines, passed, start, hold, until, errors } = await open();
   const stall = () => start(LARGE, { isChunked, bytes: 290_000 });
