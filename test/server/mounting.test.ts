@@ -121,6 +121,14 @@ describe.each(Object.keys(frameworks))("in %s", (name) => {
     expect((await got(url(path))).body["value"]).toEqual({ of: name });
   });
 
+  test("a large body and a missing one are read", async () => {
+    const body = JSON.stringify({ workflow: "echo", input: "x".repeat(80_000) });
+    const headers = { "content-type": "application/json" };
+    const large = await got(url("/api/v1/runs"), { method: "POST", headers, body });
+    const missing = await got(url("/api/v1/workflows/echo/validate"), { method: "POST" });
+    expect([large.status, missing.status]).toEqual([201, 204]);
+  });
+
   test("JSON has all headers, and needs a web stream only where the application gets the Response", async () => {
     using bodies = vi.spyOn(Response.prototype, "body", "get");
     const body = JSON.stringify({ workflow: "echo", workflowId: `${name} ü` });
