@@ -107,14 +107,30 @@ export function scheduleHandle(client: ScheduleClient, scheduleId: string): Sche
   return new ScheduleHandle(client, scheduleId, null);
 }
 
-const DESCRIBED_AT_ONCE = 4;
+/** A page of schedules that are described in batches, as the caller reads them. */
+interface ScheduleBatches extends Pick<SchedulePage, "nextCursor"> {
+  readonly batches: AsyncIterable<ScheduleDescription[]>;
+  /** Complete once all batches have been read. */
+  readonly blocked: readonly string[];
+}
 
 /** Returns one page of schedules. */
 export async function listSchedules(
   client: ScheduleClient,
   page: PageOptions | undefined,
-  pause?: () => Promise<void>,
 ): Promise<SchedulePage> {
+  const { batches, blocked, nextCursor } = await scheduleBatches(client, page, Infinity);
+  const schedules: ScheduleDescription[] = [];
+  for await (const batch of batches) schedules.push(...batch);
+  return { schedules, ...(blocked.length > 0 && { blocked }), nextCursor };
+}
+
+/** Finds one page of schedules, and describes `atOnce` of them at a time. */
+export async function scheduleBatches(
+  client: ScheduleClient,
+  page: PageOptions | undefined,
+  atOnce: number,
+): Promise<ScheduleBatches> {
   const filter = { workflowName: SCHEDULE_WORKFLOW, status: "running" } as const;
   const { runs, nextCursor } = await client.listRuns(filter, page);
   const blocked: string[] = [];
@@ -128,19 +144,13 @@ export async function listSchedules(
       return null;
     });
   };
-  // Describing a schedule replays its run. With `pause`, other work runs after every few.
-  const atOnce = pause === undefined ? runs.length : DESCRIBED_AT_ONCE;
-  const found: (ScheduleDescription | null)[] = [];
-  while (found.length < runs.length) {
-    const next = runs.slice(found.length, found.length + atOnce);
-    found.push(...(await Promise.all(next.map(describe))));
-    await pause?.();
+  async function* batches(): AsyncGenerator<ScheduleDescription[]> {
+    for (let at = 0; at < runs.length; at += atOnce) {
+      const found = await Promise.all(runs.slice(at, at + atOnce).map(describe));
+      yield found.filter((one) => one !== null);
+    }
   }
-  return {
-    schedules: found.filter((one) => one !== null),
-    ...(blocked.length > 0 && { blocked }),
-    nextCursor,
-  };
+  return { batches: batches(), blocked, nextCursor };
 }
 
 /** The untyped implementation of the handle that `schedule` and `getSchedule` return. */

@@ -1,6 +1,12 @@
 /** Goal: a large run is read completely, in responses of bounded size. Method: HTTP requests to a real node. */
 import { defineWorkflow, signal } from "raftwork";
-import type { HistoryAnswer, HistoryEventAnswer, RunAnswer, RunsAnswer } from "raftwork/server";
+import type {
+  HistoryAnswer,
+  HistoryEventAnswer,
+  RunAnswer,
+  RunsAnswer,
+  SchedulesAnswer,
+} from "raftwork/server";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { previewOf } from "../../src/http/values.ts";
 import { encodePayload, encodeWithNotes } from "../../src/model/values/payload-codec.ts";
@@ -32,9 +38,19 @@ const two = defineWorkflow({ name: "two", version: 1 }, async (ctx) => {
   for (const name of ["first", "second"]) await ctx.replicatedVar(name, LONG);
 });
 
+const loader = defineWorkflow({ name: "loader", version: 1 }, async (ctx, text: string) => {
+  for (let step = 0; step < 12; step += 1) await ctx.step("load", () => text);
+});
+const failing = defineWorkflow({ name: "failing", version: 1 }, async (ctx) => {
+  const retry = { maximumAttempts: 1 };
+  await ctx.step("call", () => Promise.reject(new Error(LONG.slice(0, 4000))), { retry });
+});
+
 let served: Served;
 beforeAll(async () => {
-  served = await openServed([large, child, growing, two]);
+  served = await openServed([large, child, growing, two, loader, failing], {
+    auth: { anonymous: "read" },
+  });
   await served.runtime.runWorkflow(large, undefined, { workflowId: "large" });
 });
 afterAll(() => served[Symbol.asyncDispose]());
@@ -136,4 +152,65 @@ test("the node reads a history a megabyte at a time", async () => {
   const target = { workflowId: "large", runNumber: 1 };
   const { events, isLast } = await calls.events(target, { from: 0, wait: false }, bounds);
   expect([events.map(({ seq }) => seq), isLast]).toEqual([[0, 1, 2], false]);
+});
+
+/** Requests a path without a socket, whose buffers would read ahead. */
+function request(path: string): Promise<Response> {
+  return served.server.fetch(new Request(`${served.server.url}api/v1${path}`));
+}
+
+function group() {
+  return insideOf(served.runtime)?.core.group ?? expect.unreachable();
+}
+
+test.each(["from=0", "last=14"])(
+  "a large page of a history is read as the client takes it (%s)",
+  async (query) => {
+    await served.runtime.runWorkflow(loader, LONG, { workflowId: query });
+    const reads = vi.spyOn(group().reader, "events");
+    onTestFinished(() => reads.mockRestore());
+    const response = await request(`/runs/${query}/history?${query}`);
+    // The first read only finds the run.
+    expect(reads.mock.calls.slice(1).map(([, from]) => from)).toEqual([0]);
+    const { events, next } = (await response.json()) as HistoryAnswer;
+    expect([events.map(({ index }) => index), next]).toEqual([[...Array(14).keys()], null]);
+    expect(events.filter(({ value }) => value === LONG)).toHaveLength(13);
+  },
+);
+
+test("a page of a history breaks off if another run replaces its run", async () => {
+  const options = { workflowId: "replaced" };
+  await served.runtime.runWorkflow(loader, LONG, options);
+  const response = await request("/runs/replaced/history");
+  await served.runtime.getRun("replaced").delete();
+  await served.runtime.runWorkflow(loader, "another", options);
+  await expect(response.json()).rejects.toMatchObject({ code: "ERR_WORKFLOW_NOT_FOUND" });
+});
+
+test("a large list of runs is made as the client takes it", async () => {
+  const ids = Array.from({ length: 310 }, (_, at) => `failing-${at}`);
+  await Promise.allSettled(
+    ids.map((workflowId) => served.runtime.runWorkflow(failing, undefined, { workflowId })),
+  );
+  const rows = vi.spyOn(group().reader, "statusSummary");
+  onTestFinished(() => rows.mockRestore());
+  const path = "/runs?workflow=failing&limit=1000";
+  const response = await request(path);
+  expect(rows.mock.calls.length).toBeLessThan(ids.length);
+  const { runs, nextCursor } = (await response.json()) as RunsAnswer;
+  expect([runs.map(({ workflowId }) => workflowId).sort(), nextCursor]).toEqual([ids.sort(), null]);
+  const { text } = await served.get(path, { accept: "text/csv" });
+  expect(text.match(/^failing-/gm)).toHaveLength(ids.length);
+});
+
+test("a large list of schedules is made as the client takes it", async () => {
+  const input = LONG.slice(0, 400_000);
+  for (let at = 0; at < 6; at += 1)
+    await served.runtime.schedule(loader, { scheduleId: `${at}`, cron: "0 0 29 2 *", input });
+  const queries = vi.spyOn(group().queries, "query");
+  onTestFinished(() => queries.mockRestore());
+  const response = await request("/schedules?status=true");
+  expect(queries.mock.calls.length).toBeLessThan(6);
+  const { schedules } = (await response.json()) as SchedulesAnswer;
+  expect(schedules.filter((one) => one.input === input)).toHaveLength(6);
 });

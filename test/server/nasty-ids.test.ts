@@ -12,6 +12,9 @@ import { asTerminalText } from "../../src/util/terminal-text.ts";
 import { openServed, type Served } from "./support/served.ts";
 
 const echo = defineWorkflow({ name: "echo", version: 1 }, async (_ctx, input: unknown) => input);
+const fail = defineWorkflow({ name: "fail", version: 1 }, async (ctx, message: string) =>
+  ctx.step("fail", () => Promise.reject(new Error(message)), { retry: { maximumAttempts: 1 } }),
+);
 
 const IDS = [
   `<img src=x onerror=alert(1)>`,
@@ -42,7 +45,7 @@ const logger: Logger = {
 };
 
 beforeAll(async () => {
-  served = await openServed([echo], {}, logger);
+  served = await openServed([echo, fail], {}, logger);
 });
 afterAll(() => served[Symbol.asyncDispose]());
 
@@ -107,6 +110,14 @@ test("CSV has a UTF-8 byte order mark, and escapes full-width formula characters
   const bytes = Buffer.from(await response.arrayBuffer());
   expect(bytes.toString("latin1", 0, 3)).toBe("\u00ef\u00bb\u00bf");
   expect(bytes.toString()).toContain("\r\n'＝1+1 Müller,1,echo,");
+});
+
+test("CSV cells are text in a terminal too", async () => {
+  const message = "\u001b[2Jone\rtwo\u009b0m\nthree";
+  await served.runtime.runWorkflow(fail, message, { workflowId: "\u202Efailed" }).catch(() => {});
+  const { text } = await served.get("/runs?workflow=fail", { accept: "text/csv" });
+  expect(text).toContain("\r\n\\u202efailed,1,fail,");
+  expect(text).toContain(',"Error: \\u001b[2Jone\\u000dtwo\\u009b0m\nthree"\r\n');
 });
 
 test("audit lines have ids as fields, never as their message", () => {

@@ -1,5 +1,6 @@
 /** Goal: streams can be read over HTTP, in pages and as lines that arrive while the step runs. Method: a real node and JSON. */
 import { defineWorkflow } from "raftwork";
+import { connect } from "raftwork/client";
 import type { StreamAnswer, StreamPartAnswer } from "raftwork/server";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openServed, type Served } from "./support/served.ts";
@@ -12,9 +13,16 @@ const talker = defineWorkflow({ name: "talker", version: 1 }, async (ctx) => {
   await ctx.step("end", ({ stream }) => stream("my words").write({ is: "over" }));
 });
 
+const PICTURES = Array.from({ length: 7 }, (_, at) => `${at}`.padEnd(400_000, "x"));
+const painter = defineWorkflow({ name: "painter", version: 1 }, async (ctx) =>
+  ctx.step("paint", async ({ stream }) => {
+    for (const picture of PICTURES) await stream("pictures").write(picture);
+  }),
+);
+
 let served: Served;
 beforeAll(async () => {
-  served = await openServed([talker]);
+  served = await openServed([talker, painter]);
 });
 afterAll(() => served[Symbol.asyncDispose]());
 
@@ -47,6 +55,26 @@ test("a stream is read in pages, and as lines until the run has ended", async ()
   expect((await served.get<StreamAnswer>(path)).body.next).toBeNull();
   const limited = await served.get(`${path}?limit=2`, { accept });
   expect(limited.text.trimEnd().split("\n")).toHaveLength(2);
+});
+
+test("a page ends at a megabyte, and a client continues to the end of the stream", async () => {
+  await served.runtime.runWorkflow(painter, undefined, { workflowId: "painter" });
+  const pageFrom = async (from: number): Promise<unknown> => {
+    const { body } = await served.get<StreamAnswer>(`/runs/painter/streams/pictures?from=${from}`);
+    return [body.parts.length, body.next];
+  };
+  expect(await Promise.all([0, 3, 6].map(pageFrom))).toEqual([
+    [3, 3],
+    [3, 6],
+    [1, null],
+  ]);
+  await using client = connect({ urls: served.server.url });
+  for (const follow of [true, false]) {
+    const areRight: boolean[] = [];
+    for await (const part of client.getRun("painter").stream("pictures", { follow }))
+      areRight.push(part.type === "chunk" && part.chunk === PICTURES[areRight.length]);
+    expect(areRight).toEqual(PICTURES.map(() => true));
+  }
 });
 
 test.each([

@@ -119,6 +119,8 @@ export class ServedNode {
   /**
    * Yields the events of a run from `from` up to `end`, in pages of at most 1,000 events or about 1 MiB. The caller has found them on this
    * node, so no quorum is needed.
+   *
+   * @throws {WorkflowNotFoundError} if the run is deleted meanwhile, even if another one has taken its id and number.
    */
   async *events(
     { workflowId, runNumber }: RunName,
@@ -127,9 +129,13 @@ export class ServedNode {
   ): AsyncGenerator<readonly RunEvent[], void, undefined> {
     const { calls } = this.core.group;
     const bounds = { ...this.bounds(), isLocal: true };
+    let firstRunId: Uint8Array | undefined;
     for (let next = from; next < end; ) {
       const request = { from: next, wait: false };
-      const { events } = await calls.events({ workflowId, runNumber }, request, bounds);
+      const { events, runId } = await calls.events({ workflowId, runNumber }, request, bounds);
+      firstRunId ??= runId;
+      if (Buffer.compare(runId, firstRunId) !== 0)
+        throw new WorkflowNotFoundError({ workflowId, runNumber });
       yield events.filter(({ seq }) => seq < end);
       next = (events.at(-1)?.seq ?? end) + 1;
     }

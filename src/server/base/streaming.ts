@@ -1,4 +1,8 @@
-/** Responses that stay open, written so that they pass through proxies and compression middleware. */
+/** Responses that stay open or are too large to build at once, written so that they pass through proxies and compression middleware. */
+import { type ValueView, withoutMessages } from "../../http/values.ts";
+
+/** A response is built in chunks of about this size, and a page of a stream ends at it. */
+export const CHUNK_BYTES: number = 1024 * 1024;
 
 /** Keeps proxies and middleware from compressing or buffering a response, which would hold its lines back. */
 export const STREAMING_HEADERS: Readonly<Record<string, string>> = {
@@ -72,6 +76,88 @@ export function linesResponse<T>(
     },
   });
   return new Response(body, { headers: { "content-type": type, ...STREAMING_HEADERS } });
+}
+
+/** The JSON text of one value, in pieces that are made as they are needed. */
+export type JsonText = AsyncIterable<string | Uint8Array>;
+
+/** A body whose large fields are JSON text. A function is called once the fields before it have been read. */
+export type LazyBody<T> = { readonly [K in keyof T]: T[K] | JsonText | (() => T[K]) };
+
+/**
+ * Sends a JSON body. One of more than a chunk is built as fast as the client reads, so a later error cannot change the status, and breaks
+ * the connection instead.
+ */
+export async function jsonResponse<T>(
+  fields: LazyBody<T>,
+  view: ValueView,
+): Promise<Response | { readonly status: 200; readonly body: Uint8Array }> {
+  const pieces = objectText(fields, view);
+  const nextChunk = async (): Promise<Buffer> => {
+    const chunk: Uint8Array[] = [];
+    for (let bytes = 0; bytes < CHUNK_BYTES; ) {
+      const { done, value } = await pieces.next();
+      if (done === true) break;
+      const piece = typeof value === "string" ? Buffer.from(value) : value;
+      chunk.push(piece);
+      bytes += piece.length;
+    }
+    return Buffer.concat(chunk);
+  };
+  const first = await nextChunk();
+  if (first.length < CHUNK_BYTES) return { status: 200, body: first };
+  const body = new ReadableStream<Uint8Array>({
+    start: (controller) => controller.enqueue(first),
+    pull: async (controller) => {
+      const chunk = await nextChunk();
+      if (chunk.length > 0) controller.enqueue(chunk);
+      else controller.close();
+    },
+    cancel: async () => {
+      await pieces.return();
+    },
+  });
+  return new Response(body, {
+    headers: { "content-type": "application/json", ...STREAMING_HEADERS },
+  });
+}
+
+/** Returns the text of one list, from batches of its items. */
+export async function* listText(
+  batches: AsyncIterable<readonly unknown[]>,
+  view: ValueView,
+): JsonText {
+  let comma = "";
+  yield "[";
+  for await (const batch of batches) {
+    if (batch.length === 0) continue;
+    yield comma + innerText(batch, view);
+    comma = ",";
+  }
+  yield "]";
+}
+
+async function* objectText(
+  fields: object,
+  view: ValueView,
+): AsyncGenerator<string | Uint8Array, void, undefined> {
+  let comma = "";
+  yield "{";
+  for (const [key, field] of Object.entries(fields) as [string, unknown][]) {
+    const value: unknown = typeof field === "function" ? field() : field;
+    if (value === undefined) continue;
+    if (Symbol.asyncIterator in Object(value)) {
+      yield `${comma}${JSON.stringify(key)}:`;
+      yield* value as JsonText;
+    } else yield comma + innerText({ [key]: value }, view);
+    comma = ",";
+  }
+  yield "}";
+}
+
+/** Returns the JSON text of an object or a list without its brackets. */
+function innerText(value: object, view: ValueView): string {
+  return JSON.stringify(value, view.areHidden ? withoutMessages : undefined).slice(1, -1);
 }
 
 interface JsonLinesOptions<T> {

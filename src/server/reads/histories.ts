@@ -21,7 +21,7 @@ import { decodeWithoutTypes, encodePayload } from "../../model/values/payload-co
 import { invariant } from "../../util/assert.ts";
 import type { CheckedOptions } from "../access/serve-options.ts";
 import type { ServedNode } from "../base/served-node.ts";
-import { jsonLinesResponse, linesResponse } from "../base/streaming.ts";
+import { jsonLinesResponse, type LazyBody, linesResponse, listText } from "../base/streaming.ts";
 import { failureInEvent, stackOf } from "./stacks.ts";
 import { attemptOf, modelCallOf } from "./step-attempts.ts";
 
@@ -32,7 +32,7 @@ export interface HistoryPage {
   /** Number of events from the end; used only if `from` is undefined. */
   readonly last: number | undefined;
   readonly limit: number;
-  /** Longer values are sent as previews; undefined for no limit on values or on the page. */
+  /** Longer values are sent as previews; undefined for no limit on the bytes of a value or of the page. */
   readonly valueBytesMax: number | undefined;
   readonly view: ValueView;
   /** Undefined if failures are sent without their stacks. */
@@ -60,32 +60,39 @@ const CACHED_FROM_BYTES = 256 * 1024;
 /** Maximum number of runs in that cache. */
 const CACHED_RUNS_MAX = 500;
 
-/** Returns one page of events. @throws {WorkflowNotFoundError} */
-export async function historyPage(node: ServedNode, page: HistoryPage): Promise<HistoryAnswer> {
+/** Returns one page of events, which are read as the page is sent. @throws {WorkflowNotFoundError} */
+export async function historyPage(
+  node: ServedNode,
+  page: HistoryPage,
+): Promise<LazyBody<HistoryAnswer>> {
   const { view, valueBytesMax } = page;
   const found = await node.find(page.target);
   const { workflowId, runNumber, historyLength } = found;
   const isTail = page.from === undefined && page.last !== undefined;
   const from = isTail ? Math.max(0, historyLength - (page.last ?? 0)) : (page.from ?? 0);
   const limit = isTail ? (page.last ?? 0) : page.limit;
-  const events: HistoryEventAnswer[] = [];
-  let bytes = 0;
-  for await (const read of node.events(found, from, Math.min(from + limit, historyLength))) {
-    for (const event of read) {
-      if (bytes >= ANSWER_VALUE_BYTES) break;
-      const answer = eventAnswer(node, event, page);
-      events.push(answer);
-      if (valueBytesMax !== undefined) bytes += Buffer.byteLength(JSON.stringify(answer));
+  let next = historyLength;
+  async function* batches(): AsyncGenerator<HistoryEventAnswer[]> {
+    let bytes = 0;
+    for await (const read of node.events(found, from, Math.min(from + limit, historyLength))) {
+      const events: HistoryEventAnswer[] = [];
+      for (const event of read) {
+        if (bytes >= ANSWER_VALUE_BYTES) break;
+        const answer = eventAnswer(node, event, page);
+        events.push(answer);
+        next = answer.index + 1;
+        if (valueBytesMax !== undefined) bytes += Buffer.byteLength(JSON.stringify(answer));
+      }
+      yield events;
+      if (valueBytesMax !== undefined) break;
     }
-    if (valueBytesMax !== undefined) break;
   }
-  const next = (events.at(-1)?.index ?? historyLength) + 1;
   return {
     asOf: node.asOf(),
     workflowId,
     runNumber,
-    events,
-    next: next < historyLength ? next : null,
+    events: listText(batches(), view),
+    next: () => (next < historyLength ? next : null),
     areValuesHidden: view.areHidden,
   };
 }

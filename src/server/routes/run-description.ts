@@ -27,6 +27,7 @@ import { JoinedList, type StoredVariable, splitPayload } from "../../model/varia
 import { worstFirst } from "../../view/status.ts";
 import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
 import type { ServedNode } from "../base/served-node.ts";
+import type { JsonText, LazyBody } from "../base/streaming.ts";
 import { ApprovalSearch, approvalsIn, messagesOfRun, withApprovals } from "../reads/questions.ts";
 import { failureInEvent, stackOf } from "../reads/stacks.ts";
 import type { RouteCall } from "./route.ts";
@@ -41,8 +42,8 @@ const STREAMS_MAX = 100;
 
 type Call = RouteCall<{ valueBytesMax?: number | undefined; shape: boolean }, unknown>;
 
-/** Describes a run; as JSON text if it shows variables, which may be too large to parse and serialize at once. @throws {WorkflowNotFoundError} */
-export async function describeRun(call: Call, target: RunTarget): Promise<RunAnswer | Uint8Array> {
+/** Describes a run. @throws {WorkflowNotFoundError} */
+export async function describeRun(call: Call, target: RunTarget): Promise<LazyBody<RunAnswer>> {
   const { node, view } = call;
   const { valueBytesMax } = call.query;
   const family = new Children(node);
@@ -98,48 +99,43 @@ export async function describeRun(call: Call, target: RunTarget): Promise<RunAns
   return view.areHidden || variables.size === 0 ? whole : withVariables(call, whole, variables);
 }
 
-/** Serializes an answer with the stored texts of its variables. With `valueBytesMax`, long ones and those that do not fit are previews. */
-async function withVariables(
+/**
+ * Adds the stored texts of variables, which may be too large to parse and serialize at once. With `valueBytesMax`, long ones and those that
+ * do not fit are previews.
+ */
+function withVariables(
   { node, view, query: { valueBytesMax } }: Call,
   answer: RunAnswer,
   variables: ReadonlyMap<string, StoredVariable>,
-): Promise<Uint8Array> {
-  const values: [string, Uint8Array[]][] = [];
+): LazyBody<RunAnswer> {
   const previews: [string, ValuePreview][] = [];
-  let bytes = 0;
-  for (const [name, stored] of variables) {
-    let payload = stored;
-    if (Symbol.asyncIterator in payload) {
-      const list = new JoinedList();
-      for await (const part of payload) list.add(part);
-      payload = list.payload();
-      await node.pause();
+  async function* text(): JsonText {
+    let [bytes, comma] = [0, ""];
+    yield "{";
+    for (const [name, stored] of variables) {
+      let payload = stored;
+      if (Symbol.asyncIterator in payload) {
+        const list = new JoinedList();
+        for await (const part of payload) list.add(part);
+        payload = list.payload();
+        await node.pause();
+      }
+      const limit =
+        valueBytesMax === undefined ? Infinity : bytes < ANSWER_VALUE_BYTES ? valueBytesMax : 0;
+      bytes += Math.min(payload.length, limit);
+      const preview = previewOf(payload, limit, view);
+      if (preview !== undefined) previews.push([name, preview]);
+      else if (!isUndefinedPayload(payload)) {
+        const { json, annotations } = splitPayload(payload);
+        const exact = annotations === null ? ['{"json":', json, "}"] : [payload.subarray(1)];
+        yield* [`${comma}${JSON.stringify(name)}:`, ...(view.isExact ? exact : [json])];
+        comma = ",";
+      }
     }
-    const limit =
-      valueBytesMax === undefined ? Infinity : bytes < ANSWER_VALUE_BYTES ? valueBytesMax : 0;
-    bytes += Math.min(payload.length, limit);
-    const preview = previewOf(payload, limit, view);
-    if (preview !== undefined) previews.push([name, preview]);
-    else if (!isUndefinedPayload(payload)) {
-      const { json, annotations } = splitPayload(payload);
-      const exact = annotations === null ? objectText([["json", [json]]]) : [payload.subarray(1)];
-      values.push([name, view.isExact ? exact : [json]]);
-    }
+    yield "}";
   }
-  const variablePreviews = answer.variablePreviews && Object.fromEntries(previews);
-  const fields = new Map<string, Uint8Array[]>();
-  for (const [key, value] of Object.entries({ ...answer, variablePreviews }))
-    if (value !== undefined) fields.set(key, [Buffer.from(JSON.stringify(value))]);
-  return Buffer.concat(objectText([...fields.set("variables", objectText(values))]));
-}
-
-/** Returns the pieces of an object's JSON text, from those of its fields. */
-function objectText(fields: readonly [key: string, text: Uint8Array[]][]): Uint8Array[] {
-  const pieces = fields.flatMap(([key, text], at) => [
-    Buffer.from(`${at === 0 ? "" : ","}${JSON.stringify(key)}:`),
-    ...text,
-  ]);
-  return [Buffer.from("{"), ...pieces, Buffer.from("}")];
+  const variablePreviews = () => answer.variablePreviews && Object.fromEntries(previews);
+  return { ...answer, variables: text(), variablePreviews };
 }
 
 /** Asks a running graph why its nodes wait. Only the leader knows which steps wait for a queue, and has marked them in `pending`. */

@@ -30,7 +30,8 @@ interface Child {
   readonly runNumber: number;
   /** Null for a child that the run has inherited. */
   readonly startedAt: number | null;
-  end?: ChildEnded;
+  /** The end without its result, which may be large. */
+  end?: Pick<ChildEnded, "status"> & { readonly workflowId: string | undefined };
   /** Known while the run waits for the child. */
   openId?: string;
 }
@@ -56,7 +57,10 @@ export class Children {
       });
     } else if (command.type === "ChildEnded") {
       const child = this.#children.get(command.key);
-      if (child !== undefined) child.end = command;
+      if (child === undefined) return;
+      const last = decodeCommand(command.end, { group: 0, index: 0 });
+      const workflowId = "workflowId" in last ? last.workflowId : undefined;
+      child.end = { status: command.status, workflowId };
     }
   };
 
@@ -107,9 +111,7 @@ export class Children {
   /** Returns the child's last run; undefined if it is no longer stored. */
   async #find(run: RunView, child: Child): Promise<RunView | undefined> {
     const { end, openId, runNumber, startedAt } = child;
-    const last = end === undefined ? null : decodeCommand(end.end, { group: 0, index: 0 });
-    const endedId = last !== null && "workflowId" in last ? last.workflowId : undefined;
-    const workflowId = openId ?? endedId ?? (await this.#search(run, child));
+    const workflowId = openId ?? end?.workflowId ?? (await this.#search(run, child));
     if (workflowId === undefined) return undefined;
     const { machine } = this.#node.core.group.reader.state;
     if (openId !== undefined) return machine.findRun(openId);

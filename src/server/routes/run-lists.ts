@@ -19,10 +19,12 @@ import type { CountBy, CountRequest } from "../../model/run-tally.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import { isRoundedInteger, parseJson } from "../../util/json-text.ts";
 import { parseSearch } from "../../util/search-text.ts";
+import { asTerminalText } from "../../util/terminal-text.ts";
 import { summarizeStatus, worstFirst } from "../../view/status.ts";
 import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
 import type { ServedNode } from "../base/served-node.ts";
 import type { RunShapes } from "../reads/histories.ts";
+import { ApprovalSearch } from "../reads/questions.ts";
 import { RunChart } from "../stats/run-chart.ts";
 import type { GroupPage } from "./causes.ts";
 
@@ -67,10 +69,17 @@ interface CountsRequest extends SearchRequest {
   readonly by?: string | undefined;
 }
 
+/** A page whose rows are made in batches, as they are sent. */
+interface RowsPage extends Omit<RunsAnswer, "runs"> {
+  readonly runs: AsyncIterable<readonly RunRow[]>;
+}
+
 /** Longest time for which runs are counted, in ms. */
 const COUNT_MS_MAX = 5 * 60_000;
 /** Maximum number of pending operations in a row. */
 const PENDING_MAX = 8;
+/** Number of rows in a batch. With the errors of its operations, a row can have 40 KiB. */
+const ROWS_AT_ONCE = 100;
 /** Histories that are read together are also decoded together, which holds the main thread. */
 const SHAPES_AT_ONCE = 20;
 
@@ -79,25 +88,32 @@ export async function listRows(
   node: ServedNode,
   request: RowsRequest,
   shapes: RunShapes,
-): Promise<RunsAnswer> {
+): Promise<RowsPage> {
   const { limit, cursor, abortSignal } = request;
   const query = withSearch(listRequest(request.filter, { limit, cursor }), request);
   const { group } = node.core;
   const page = request.page ?? (await group.calls.list(query, { ...node.bounds(), abortSignal }));
   const asOf = node.asOf();
-  const matchOf = query.text && group.reader.matcher(query.text);
-  const rows: RunRow[] = [];
-  await node.inSlices(await runRows(node, page.runs), ([row]) => {
-    rows.push({ ...row, match: matchOf?.(row) ?? undefined });
-  });
-  const runs = request.shape ? await withShapes(node, rows, shapes) : rows;
+  const approvals = new ApprovalSearch(node, request.view);
+  async function* batches(): AsyncGenerator<RunRow[]> {
+    for (let at = 0; at < page.runs.length; at += ROWS_AT_ONCE) {
+      // A snapshot may have replaced the state while the client read the last batch.
+      if (at > 0) await awaitState(node.local(), abortSignal);
+      const matchOf = query.text && group.reader.matcher(query.text);
+      const rows: RunRow[] = [];
+      await node.inSlices(await runRows(node, page.runs.slice(at, at + ROWS_AT_ONCE)), ([row]) => {
+        rows.push({ ...row, match: matchOf?.(row) ?? undefined });
+      });
+      yield await approvals.addTo(request.shape ? await withShapes(node, rows, shapes) : rows);
+    }
+  }
   // Lists omit the runs that implement schedules, so the count omits them too.
   const schedules = [...group.workflowsInUse()].filter(({ name }) => name === SCHEDULE_WORKFLOW);
   const running = schedules.reduce((count, { runs: own }) => count - own, group.activeRuns);
   const counts = { running, needsLook: group.reader.countNeedsLook().all };
   const { nextCursor, machineTime: listedAt } = page;
   const { leaderNodeId } = node.core.clusterAdmin.info();
-  return { asOf, runs, nextCursor, counts, listedAt, leaderNodeId };
+  return { asOf, runs: batches(), nextCursor, counts, listedAt, leaderNodeId };
 }
 
 /** The waits that a row shows. The others usually end before a person has read the row. */
@@ -287,7 +303,7 @@ export function runRow(node: ServedNode, runStatus: RunStatusSummary, now: numbe
   };
 }
 
-// CSV export for spreadsheets. User-chosen text must not be interpreted as a formula.
+// CSV export for spreadsheets. User-chosen text must not be interpreted as a formula, nor by a terminal that prints the file.
 
 const COLUMNS: Readonly<Record<string, (row: RunRow) => string>> = {
   workflowId: ({ workflowId }) => workflowId,
@@ -302,27 +318,31 @@ const COLUMNS: Readonly<Record<string, (row: RunRow) => string>> = {
 };
 
 /** Returns the rows as a CSV download. The `x-next-cursor` header has the cursor of the next page, if there is one. */
-export function csvResponse({ runs, nextCursor }: RunsAnswer, view: ValueView): Response {
+export async function csvResponse(
+  { runs, nextCursor }: RowsPage,
+  view: ValueView,
+): Promise<Response> {
   const shown = (name: string, text: string): string =>
     view.areHidden && text !== "" ? (withoutMessages(name, text) as string) : text;
-  const lines = runs.map((row) =>
-    Object.entries(COLUMNS).map(([name, column]) => cellOf(shown(name, column(row)))),
-  );
-  const text = [Object.keys(COLUMNS), ...lines].map((cells) => `${cells.join(",")}\r\n`).join("");
+  const lineOf = (row: RunRow): string => {
+    const cells = Object.entries(COLUMNS).map(([name, column]) => cellOf(shown(name, column(row))));
+    return `${cells.join(",")}\r\n`;
+  };
   // Without a byte order mark, Excel assumes the local encoding and shows "Müller" as "MÃ¼ller".
-  const marked = `\ufeff${text}`;
+  let text = `\ufeff${Object.keys(COLUMNS).join(",")}\r\n`;
+  for await (const rows of runs) text += rows.map(lineOf).join("");
   const headers = new Headers({
     "content-type": "text/csv; charset=utf-8",
     "content-disposition": "attachment; filename*=UTF-8''runs.csv",
   });
   if (nextCursor !== null) headers.set("x-next-cursor", encodeURIComponent(nextCursor));
-  return new Response(marked, { headers });
+  return new Response(text, { headers });
 }
 
 /** Escapes one cell. Spreadsheets treat some leading characters as a formula unless an apostrophe precedes them. */
 function cellOf(text: string): string {
-  const safe = /^[=+\-@＝＋－＠\t\r\n]/.test(text) ? `'${text}` : text;
-  return /[",\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
+  const safe = asTerminalText(/^[=+\-@＝＋－＠\t\n]/.test(text) ? `'${text}` : text);
+  return /[",\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
 }
 
 // Attribute filters in a URL or on the command line: `customer=c-7`, `city^=Ber`, `total>=100`, `total<200`, `!hold`. Terms are untyped,

@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import type { RunTarget } from "../../api/service.ts";
 import { InvalidArgumentError, WaitTimeoutError } from "../../errors/index.ts";
-import type { FailureAnswer, ResultAnswer } from "../../http/answers.ts";
+import type { FailureAnswer, ResultAnswer, RunsAnswer } from "../../http/answers.ts";
 import { RequestRefusedError } from "../../http/errors.ts";
 import { exactFailure, shownPayload, type ValueView } from "../../http/values.ts";
 import { LIST_RUNS_DEFAULT, LIST_RUNS_MAX } from "../../model/base/limits.ts";
@@ -21,9 +21,8 @@ import {
   whole,
 } from "../base/query-schemas.ts";
 import type { ServedNode } from "../base/served-node.ts";
-import { acceptsLines } from "../base/streaming.ts";
+import { acceptsLines, jsonResponse, listText } from "../base/streaming.ts";
 import { eventLines, historyPage, recordingPage } from "../reads/histories.ts";
-import { ApprovalSearch } from "../reads/questions.ts";
 import { causeId, groupPage } from "./causes.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
 import { describeRun } from "./run-description.ts";
@@ -91,16 +90,16 @@ export const runReads: readonly Route[] = [
     },
     answers: { 200: "Runs" },
     handle: async (call) => {
-      const { node, query, request } = call;
-      const filter = filterIn(query, call.view);
+      const { node, query, request, view } = call;
+      const filter = filterIn(query, view);
       checkValueAccess(call, filter.attributes !== undefined);
       const limit = query.limit ?? LIST_RUNS_DEFAULT;
       const group = await groupPage(call, { ...query, limit });
-      const search = { ...query, filter, view: call.view, abortSignal: call.abortSignal };
+      const search = { ...query, filter, view, abortSignal: call.abortSignal };
       const page = await listRows(node, { ...search, limit, page: group }, call.figures.shapes);
-      const body = { ...page, runs: await new ApprovalSearch(node, call.view).addTo(page.runs) };
       const isCsv = request.headers.get("accept")?.includes("text/csv") === true;
-      return isCsv ? csvResponse(body, call.view) : { status: 200, body };
+      if (isCsv) return csvResponse(page, view);
+      return jsonResponse<RunsAnswer>({ ...page, runs: listText(page.runs, view) }, view);
     },
   }),
   route({
@@ -154,7 +153,7 @@ export const runReads: readonly Route[] = [
     summary: "Describes the newest run of a workflow id, or the run with the given number",
     query: { ...runSelection, valueBytesMax: byteCount, shape: flag, consistency },
     answers: { 200: "Run" },
-    handle: async (call) => ({ status: 200, body: await describeRun(call, targetOf(call)) }),
+    handle: async (call) => jsonResponse(await describeRun(call, targetOf(call)), call.view),
   }),
   route({
     method: "GET",
@@ -202,7 +201,7 @@ export const runReads: readonly Route[] = [
         const lines = { limit: query.limit, follow, isRecording, request, abortSignal };
         return eventLines(node, { ...wanted, ...lines });
       }
-      return { status: 200, body: await historyPage(node, { ...wanted, limit }) };
+      return jsonResponse(await historyPage(node, { ...wanted, limit }), view);
     },
   }),
   route({

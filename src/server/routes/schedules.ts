@@ -2,13 +2,23 @@
 import * as v from "valibot";
 import type { ScheduleDescription } from "../../api/description.ts";
 import type { Schedule } from "../../api/schedule.ts";
-import type { BackfillBody, ReasonBody, ScheduleAnswer } from "../../http/answers.ts";
+import type {
+  BackfillBody,
+  ReasonBody,
+  ScheduleAnswer,
+  SchedulesAnswer,
+} from "../../http/answers.ts";
 import { shownValue, shownValues, type ValueView } from "../../http/values.ts";
 import { LIST_RUNS_MAX } from "../../model/base/limits.ts";
-import { listSchedules } from "../../schedules/schedule-handle.ts";
+import { scheduleBatches } from "../../schedules/schedule-handle.ts";
 import { parseTime } from "../../util/time-text.ts";
 import { consistency, flag, text, whole } from "../base/query-schemas.ts";
+import type { ServedNode } from "../base/served-node.ts";
+import { jsonResponse, listText } from "../base/streaming.ts";
 import { ONCE, type Route, type RouteCall, route } from "./route.ts";
+
+/** Describing a schedule replays its run, so other work runs after every few. */
+const DESCRIBED_AT_ONCE = 4;
 
 const reasonBody: v.GenericSchema<unknown, ReasonBody> = v.strictObject({
   reason: v.optional(v.string()),
@@ -37,20 +47,25 @@ export const scheduleRoutes: readonly Route[] = [
     answers: { 200: "Schedules" },
     handle: async ({ node, query, view }) => {
       const { status, ...page } = query;
-      const { schedules, ...rest } = await listSchedules(node.runtime, page, () => node.pause());
-      const shown = schedules.map((schedule) => answerOf(schedule, view));
-      for (const [at, schedule] of status ? shown.entries() : []) {
-        const recentRuns = await node.core.group.calls.readMachine(
-          node.local().bounds(),
-          (machine) =>
-            schedule.recentRuns.map((run) => ({
-              ...run,
-              status: machine.findRun(run.workflowId, run.runNumber)?.status ?? null,
-            })),
-        );
-        shown[at] = { ...schedule, recentRuns };
+      const { batches, blocked, nextCursor } = await scheduleBatches(
+        node.runtime,
+        page,
+        DESCRIBED_AT_ONCE,
+      );
+      async function* shown(): AsyncGenerator<ScheduleAnswer[]> {
+        for await (const batch of batches) {
+          const schedules = batch.map((schedule) => answerOf(schedule, view));
+          yield status ? await withStatuses(node, schedules) : schedules;
+          await node.pause();
+        }
       }
-      return { status: 200, body: { asOf: node.asOf(), schedules: shown, ...rest } };
+      const body = {
+        asOf: node.asOf(),
+        schedules: listText(shown(), view),
+        blocked: () => (blocked.length > 0 ? blocked : undefined),
+        nextCursor,
+      };
+      return jsonResponse<SchedulesAnswer>(body, view);
     },
   }),
   route({
@@ -138,6 +153,19 @@ function answerOf(
     memo: shownValues(memo, view),
     metadata: view.areHidden ? {} : schedule.metadata,
   };
+}
+
+/** Adds the status of each recent run. */
+function withStatuses(node: ServedNode, schedules: ScheduleAnswer[]): Promise<ScheduleAnswer[]> {
+  return node.core.group.calls.readMachine(node.local().bounds(), (machine) =>
+    schedules.map((schedule) => ({
+      ...schedule,
+      recentRuns: schedule.recentRuns.map((run) => ({
+        ...run,
+        status: machine.findRun(run.workflowId, run.runNumber)?.status ?? null,
+      })),
+    })),
+  );
 }
 
 /** A string that is not a time becomes an invalid Date, which `backfill` refuses. */

@@ -4,7 +4,7 @@ import { InvalidArgumentError } from "../../errors/index.ts";
 import type { StreamPartAnswer } from "../../http/answers.ts";
 import { shownValue, type ValueView } from "../../http/values.ts";
 import { consistency, flag, runSelection, wait, whole } from "../base/query-schemas.ts";
-import { acceptsLines, jsonLinesResponse } from "../base/streaming.ts";
+import { acceptsLines, CHUNK_BYTES, jsonLinesResponse } from "../base/streaming.ts";
 import { type Route, route } from "./route.ts";
 import { streamsOfRun } from "./run-description.ts";
 import { targetOf } from "./run-reads.ts";
@@ -68,12 +68,14 @@ export const streamReads: readonly Route[] = [
       const answerOf = (part: StreamPart): StreamPartAnswer => partAnswer(part, view);
       if (areLines) return jsonLinesResponse(request, parts, { limit, answerOf });
       const page: StreamPartAnswer[] = [];
+      let [bytes, isFull] = [0, false];
       for await (const part of parts) {
-        page.push(answerOf(part));
-        if (page.length === (limit ?? PARTS_DEFAULT)) break;
+        const answer = answerOf(part);
+        bytes += Buffer.byteLength(JSON.stringify(answer));
+        isFull = page.push(answer) === (limit ?? PARTS_DEFAULT) || bytes >= CHUNK_BYTES;
+        if (isFull) break;
       }
-      const isLast = status !== "running" && page.length < (limit ?? PARTS_DEFAULT);
-      const next = isLast ? null : from + page.length;
+      const next = status === "running" || isFull ? from + page.length : null;
       const areValuesHidden = view.areHidden;
       const body = {
         asOf: node.asOf(),
