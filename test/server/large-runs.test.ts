@@ -11,6 +11,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { previewOf } from "../../src/http/values.ts";
 import { encodePayload, encodeWithNotes } from "../../src/model/values/payload-codec.ts";
 import { insideOf } from "../../src/runtime/workflow-runtime.ts";
+import { readSourceHistory } from "../../src/workflow/forks/fork-events.ts";
 import { openServed, type Served } from "./support/served.ts";
 
 const LONG = "x".repeat(600_000);
@@ -213,4 +214,14 @@ test("a large list of schedules is made as the client takes it", async () => {
   expect(queries.mock.calls.length).toBeLessThan(6);
   const { schedules } = (await response.json()) as SchedulesAnswer;
   expect(schedules.filter((one) => one.input === input)).toHaveLength(6);
+});
+
+test("the plan of a fork keeps no stored values in memory", async () => {
+  const { reader } = group();
+  const { events } = await readSourceHistory(
+    reader.findRun("large") ?? expect.unreachable(),
+    reader,
+  );
+  const heldBytes = events.map(({ runId }) => runId?.buffer.byteLength ?? 0);
+  expect(Math.max(...heldBytes)).toBeLessThan(LONG.length);
 });

@@ -130,9 +130,13 @@ export function summarize(
     isFull: isFullHistory(command),
     name: command.type === "Signal" || command.type === "Update" ? command.name : "",
     request: isUpdate ? command.requestId.join() : "",
-    updateId: command.type === "Update" ? command.requestId : null,
-    signalId: command.type === "Signal" && command.keepId === true ? command.requestId : null,
-    runId: "runId" in command ? command.runId : undefined,
+    // The ids are copied, because a view would keep the event's payload in memory.
+    updateId: command.type === "Update" ? new Uint8Array(command.requestId) : null,
+    signalId:
+      command.type === "Signal" && command.keepId === true
+        ? new Uint8Array(command.requestId)
+        : null,
+    runId: "runId" in command ? new Uint8Array(command.runId) : undefined,
     childEnd: end,
   };
 }
