@@ -107,6 +107,9 @@ export function scheduleHandle(client: ScheduleClient, scheduleId: string): Sche
   return new ScheduleHandle(client, scheduleId, null);
 }
 
+/** Describing a schedule replays its run, which needs several times the size of its input. */
+const DESCRIBED_AT_ONCE = 16;
+
 /** A page of schedules that are described in batches, as the caller reads them. */
 interface ScheduleBatches extends Pick<SchedulePage, "nextCursor"> {
   readonly batches: AsyncIterable<ScheduleDescription[]>;
@@ -119,7 +122,7 @@ export async function listSchedules(
   client: ScheduleClient,
   page: PageOptions | undefined,
 ): Promise<SchedulePage> {
-  const { batches, blocked, nextCursor } = await scheduleBatches(client, page, Infinity);
+  const { batches, blocked, nextCursor } = await scheduleBatches(client, page, DESCRIBED_AT_ONCE);
   const schedules: ScheduleDescription[] = [];
   for await (const batch of batches) schedules.push(...batch);
   return { schedules, ...(blocked.length > 0 && { blocked }), nextCursor };
