@@ -2,6 +2,7 @@
 import * as v from "valibot";
 import type { InboxAdmin } from "../../api/inbox.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
+import { listOf } from "../../http/checked.ts";
 import { RequestRefusedError } from "../../http/errors.ts";
 import { whole } from "../base/query-schemas.ts";
 import type { ServedNode } from "../base/served-node.ts";
@@ -46,7 +47,7 @@ function repairRoute(action: "retry" | "discard", role: Route["role"], summary: 
     role,
     summary: `${summary}; needs ids or throughId`,
     body: v.strictObject({
-      ids: v.optional(v.pipe(v.array(id), v.maxLength(ROWS_MAX))),
+      ids: v.optional(listOf(id, ROWS_MAX)),
       status: v.optional(status),
       throughId: v.optional(id),
     }),
