@@ -22,7 +22,7 @@ describe.each(IMPORTS)("$count runs of $bytes bytes complete in $heap MiB", (siz
   test("on one node", { timeout: TIMEOUT_MS }, async () => {
     const node = new ImportingNode(heap);
     await node.ask("start", size);
-    expect(await node.finish(count)).toBe("done");
+    expect(await node.finish()).toBe(count);
   });
 
   test("through the inbox", { timeout: TIMEOUT_MS }, async () => {
@@ -36,7 +36,7 @@ describe.each(IMPORTS)("$count runs of $bytes bytes complete in $heap MiB", (siz
       await inbox().startWorkflows(pool, "convert", starts);
     await pool.end();
     await node.ask("running", size);
-    expect(await node.finish(count)).toBe("done");
+    expect(await node.finish()).toBe(count);
     await node.kill();
   });
 
@@ -56,8 +56,8 @@ describe.each(IMPORTS)("$count runs of $bytes bytes complete in $heap MiB", (siz
     await nodes.splice(Number(await nodes[0]?.ask("leader")), 1)[0]?.kill();
     // A start succeeds only once there is a new leader.
     await nodes[0]?.ask("start", { count: 1, bytes });
-    const answers = await Promise.all(nodes.map((node) => node.finish(count + 1)));
-    expect(answers).toEqual(["done", "done"]);
+    const answers = await Promise.all(nodes.map((node) => node.finish()));
+    expect(answers).toEqual([count + 1, count + 1]);
   });
 });
 
@@ -67,5 +67,5 @@ test.each([
 ])("$name complete in 128 MiB", { timeout: TIMEOUT_MS }, async (size) => {
   const node = new ImportingNode(128);
   await node.ask("start", size);
-  expect(await node.finish(size.count)).toBe("done");
+  expect(await node.finish()).toBe(size.count);
 });

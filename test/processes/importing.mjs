@@ -17,25 +17,27 @@ const INPUTS = {
   rows: (bytes) => Array.from({ length: bytes / 25 }, (_, id) => ({ id, sku: `a${id}` })),
 };
 
-/** Resolves once this many runs have the status. */
-async function until(status, count) {
-  while ((await runtime.countRuns({ status })) < count)
-    await new Promise((resolve) => setTimeout(resolve, 100));
+const count = (status) => runtime.countRuns({ status }, { callTimeout: "5m" });
+
+/** Resolves once this many runs are open. */
+async function untilOpen(expected) {
+  while ((await count("running")) !== expected)
+    await new Promise((resolve) => setTimeout(resolve, 1000));
 }
 
 const COMMANDS = {
-  async start({ count, bytes, shape = "text" }) {
+  async start({ count: total, bytes, shape = "text" }) {
     const input = INPUTS[shape](bytes);
-    for (let left = count; left > 0; left -= 1000) {
+    for (let left = total; left > 0; left -= 1000) {
       const starts = Array(Math.min(left, 1000)).fill({ input });
       for (const { reason } of await runtime.startWorkflows(convert, starts))
         if (reason) throw reason;
     }
   },
-  running: ({ count }) => until("running", count),
+  running: (given) => untilOpen(given.count),
   leader: () => runtime.cluster.info().leaderNodeId,
   answer: () => answer(),
-  completed: ({ count }) => until("completed", count),
+  completed: () => untilOpen(0).then(() => count("completed")),
 };
 
 for await (const line of createInterface(process.stdin)) {

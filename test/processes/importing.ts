@@ -18,9 +18,9 @@ export class ImportingNode extends Child {
     return this.until(() => this.lines()[at]);
   }
 
-  /** Lets the service answer, and resolves when this many runs have completed. */
-  async finish(count: number): Promise<string> {
+  /** Lets the service answer, and resolves with the number of completed runs once none is open. */
+  async finish(): Promise<number> {
     await this.ask("answer");
-    return this.ask("completed", { count });
+    return Number(await this.ask("completed"));
   }
 }

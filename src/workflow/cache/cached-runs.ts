@@ -79,6 +79,7 @@ export class CachedRuns {
       maxResidentRuns,
       maxResidentBytes: maxResidentBytes ?? Infinity,
       heap: settings.heap,
+      isLeader: () => options.dispatcher.term !== null,
       isAnchored: (slot) => this.#mayEvict(slot),
       evict: (slot) => {
         this.#evict(slot);
@@ -162,7 +163,7 @@ export class CachedRuns {
   }
 
   #maybeWarnOfNewRuns({ workflowName }: ActiveRun): void {
-    if (this.#hasWarnedOfNewRuns) return;
+    if (this.#hasWarnedOfNewRuns || this.#options.dispatcher.term === null) return;
     this.#hasWarnedOfNewRuns = true;
     const { maxResidentRuns, maxResidentBytes, heap } = this.#options.settings;
     const limits = { maxResidentRuns, maxResidentBytes, heapBytesMax: heap?.bytesMax() };

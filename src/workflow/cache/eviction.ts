@@ -37,6 +37,7 @@ export interface EvictionOptions {
   readonly maxResidentBytes: number;
   /** Undefined if the heap always has room. */
   readonly heap: Heap | undefined;
+  readonly isLeader: () => boolean;
   readonly isAnchored: (slot: RunSlot) => boolean;
   readonly evict: (slot: RunSlot) => void;
   /** Called after each trim, so that waiting runs can take the room that it has made. */
@@ -45,8 +46,11 @@ export interface EvictionOptions {
 
 /** A cached run can take several times the size of its history. */
 export const HEAP_BYTES_PER_HISTORY_BYTE = 4;
-/** The heap is short above this share. The rest is left to the runs in the cache, to those that wait, and to the application. */
-const HEAP_SHARE_MAX = 2 / 3;
+/**
+ * The heap is short above this share. The rest is left to the runs that wait, and to the application. A follower also leaves room for the
+ * tasks that its cached runs get if it becomes the leader. That delays nothing, because it loads a run at once to execute a step.
+ */
+const HEAP_SHARE_MAX = { leader: 2 / 3, follower: 1 / 2 };
 /** Sweeps per `idleEvictionMs`, so an idle run is evicted at most a quarter of that late. */
 const SWEEPS = 4;
 const SWEEP_MIN_MS = 10;
@@ -94,10 +98,10 @@ export class Eviction {
    * work on a large heap would time out or hang.
    */
   get isShortOfMemory(): boolean {
-    const { heap } = this.#options;
+    const { heap, isLeader } = this.#options;
     if (heap === undefined || !this.isFull) return false;
     const expectedBytes = heap.usedBytes() + this.#loadingBytes * HEAP_BYTES_PER_HISTORY_BYTE;
-    return expectedBytes > heap.bytesMax() * HEAP_SHARE_MAX;
+    return expectedBytes > heap.bytesMax() * HEAP_SHARE_MAX[isLeader() ? "leader" : "follower"];
   }
 
   /** Returns how much of the cache a run takes, in millionths: by count or by bytes, whichever is more. */

@@ -107,26 +107,27 @@ describe.each([1, 3])("on %d nodes, an import that exceeds the heap", (count) =>
     expect(nodes.lines.filter(({ level }) => level === "error")).toEqual([]);
   });
 
-  test("causes one warning on each node, which names the remedies", async () => {
+  test("causes one warning, which names the remedies", async () => {
     await using nodes = new Nodes(count);
     await nodes.startImport();
     await nodes.sleep("15s");
     await nodes.finish();
     const message = expect.stringMatching(/`queue`.*`stepConcurrency`/);
     const warning = { message, fields: { workflowName: "convert", maxResidentRuns: 10 } };
-    expect(nodes.warnings).toMatchObject(Array(count).fill(warning));
+    expect(nodes.warnings).toMatchObject([warning]);
   });
 
   test("says which runs wait, and does not load them for that", async () => {
     await using nodes = new Nodes(count);
     await nodes.startImport();
     const { cached } = nodes;
-    const expected = IDS.map((_, at) => (at < cached ? "operation" : "memory"));
+    const loaded = nodes.cluster.entry.group.cachedRunCount;
+    const expected = IDS.map((_, at) => (at < loaded ? "operation" : "memory"));
     const described = await Promise.all(IDS.map((id) => nodes.getRun(id).describe()));
     expect(described.map(({ waitingFor }) => waitingFor)).toEqual(expected);
     const { runs } = await nodes.listRuns();
     expect(runs.filter(({ waitingFor }) => waitingFor === "memory")).toHaveLength(
-      IDS.length - cached,
+      IDS.length - loaded,
     );
     expect(nodes.cached).toBe(cached);
     expect(await nodes.countNeedsLook()).toMatchObject({ all: 0 });
@@ -165,7 +166,10 @@ describe.each([1, 3])("on %d nodes, an import that exceeds the heap", (count) =>
   test("survives the death of its leader, and fails no run", async () => {
     await using nodes = new Nodes(count);
     await nodes.startImport();
-    await nodes.restart(await nodes.leader());
+    const leader = await nodes.leader();
+    for (const follower of nodes.nodeIds.filter((nodeId) => nodeId !== leader))
+      expect(nodes.cluster.nodes.core(follower).group.cachedRunCount).toBeLessThan(20);
+    await nodes.restart(leader);
     await nodes.sleep("40s");
     expect(nodes.cached).toBeLessThanOrEqual(ALLOWED + 2);
     await nodes.finish();
