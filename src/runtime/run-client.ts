@@ -445,7 +445,10 @@ export class RunClient implements BulkClient {
   async checkScheduled(name: string, raw: unknown, dispatch?: DispatchOptions): Promise<void> {
     const { version, queueKey, priority } = dispatch ?? {};
     const { workflow, input } = await this.newestOf(name, raw, version);
-    await withValidated({ schema: workflow.input, field: "input" }, input, () => null);
+    const options = { field: "input", limitBytes: this.#options.payloadBytesMax };
+    await withValidated({ schema: workflow.input, field: "input" }, input, (value) =>
+      encodeChecked(value, options),
+    );
     if (dispatch === undefined) return;
     parseQueueEntry(workflow, { queueKey, priority, debounce: null }, "schedule.start");
     const knownLevel = await this.#options.levelOfOthers?.(this.#readBounds("schedule"));
