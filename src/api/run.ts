@@ -54,8 +54,8 @@ export interface StartOptions extends BeginOptions {
   startDelay?: Duration | undefined;
   /**
    * Values that are stored with the run and shown by `describe`. `listRuns` can filter by attributes that are strings, numbers, booleans,
-   * dates or lists of strings. If input, attributes and memo together exceed `payloadBytesMax` bytes, the start fails with
-   * PayloadTooLargeError.
+   * dates or lists of strings. If input, attributes, memo and a signal's payload together exceed `payloadBytesMax` bytes, the start
+   * fails with PayloadTooLargeError.
    */
   attributes?: JsonObject | undefined;
   /** Other values that are stored with the run and shown by `describe`. They count towards the same limit as `attributes`. */
