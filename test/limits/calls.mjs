@@ -12,6 +12,7 @@ import {
   INBOX_BYTES,
   NAME_BYTES,
   PAGE_ITEMS,
+  PAGE_SCHEDULES,
   QUEUE_KEYS,
   SCHEDULE_BYTES,
   STREAM_BYTES,
@@ -213,10 +214,12 @@ export const SHARED_CALLS = {
     (await (await newSchedule(api, input)).trigger()).waitForCompletion(),
   ),
   "RunClient.listSchedules": [
-    pages("a page of the largest schedules", PAGE_ITEMS, async ({ api }, limit, cursor) => {
-      const { schedules, nextCursor } = await api.listSchedules({ limit, cursor });
-      return { count: schedules.length, next: nextCursor };
-    }),
+    reads(
+      "a page of the largest schedules",
+      "the largest page",
+      async ({ api }) => (await api.listSchedules()).schedules.length,
+      PAGE_SCHEDULES,
+    ),
   ],
   "RunClient.countNeedsLook": NOTHING,
   "RunClient.getQueue": NOTHING,

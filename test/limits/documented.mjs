@@ -34,6 +34,7 @@ export const ATTRIBUTE_BYTES = 16 * KIB;
 
 // docs/reference/schedules.md
 export const SCHEDULE_BYTES = VALUE_BYTES / 2;
+export const PAGE_SCHEDULES = 100;
 
 // docs/reference/many-runs.md
 export const CAUSES = 200;

@@ -6,7 +6,7 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { Pool } from "pg";
 import { connect } from "raftwork/client";
-import { afterAll, describe, expect, onTestFailed, test } from "vitest";
+import { afterAll, describe, expect, onTestFailed, onTestFinished, test } from "vitest";
 import { ROUTES as SERVED } from "../../src/server/routes/routes.ts";
 import { suiteDirectory } from "../support/directories.ts";
 import { PostgresServer } from "../support/postgres.ts";
@@ -147,12 +147,12 @@ for (const fixture of new Set(CASES.map(({ row }) => row.fixture))) {
         // A busy machine must not fail a row.
         await using api = connect({ urls: [node.url], callTimeout: "5m" });
         const pool = new Pool({ connectionString: stage.databaseUrl });
+        onTestFinished(() => pool.end());
         const world = { api, pool, http: new Http(node.url) };
         const run = where === "in the node" ? node.ask({ entry, index }) : runRow(row, world);
         const [outcome] = await Promise.race([Promise.allSettled([run]), node.ended]);
         // If the node has ended, report that and not the lost connection.
         expect(await Promise.race([api.runWorkflow("echo", "alive"), node.ended])).toBe("alive");
-        await pool.end();
         if (outcome.status === "rejected") throw outcome.reason;
       });
     }

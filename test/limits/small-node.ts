@@ -23,7 +23,9 @@ export class SmallNode {
       log = (log + data.toString()).slice(-LOG_CHARACTERS);
     });
     this.ended = once(this.#process, "close").then(([code, signal]) => {
-      throw new Error(`the node has ended with ${signal ?? code}: ${/FATAL.*/.exec(log) ?? log}`);
+      throw new Error(
+        `the node has ended with ${signal ?? code}: ${/FATAL.*/.exec(log)?.[0] ?? log}`,
+      );
     });
     this.ended.catch(() => undefined);
   }
