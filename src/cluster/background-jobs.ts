@@ -139,7 +139,7 @@ interface FailureDetectorOptions {
 }
 /**
  * Consecutive checks (2 s) after which an unresponsive node is lost. Checks are counted, not timed, because this process may itself have
- * been stopped.
+ * been stopped. The loss is reported again at this interval, because a replay may find further steps that were running there.
  */
 const UNRESPONSIVE_CHECKS = 20;
 /** The same limit for a disconnected node, which is redialled meanwhile. */
@@ -198,7 +198,7 @@ class FailureDetector {
         silent.set(id, failedChecks);
         // `hostSilent` is set only after a timeout of its own, so one check is enough.
         const isSilent =
-          failedChecks === UNRESPONSIVE_CHECKS || (isBlocked && !before.includes(id));
+          failedChecks % UNRESPONSIVE_CHECKS === 0 || (isBlocked && !before.includes(id));
         if (isSilent || (failedChecks === DISCONNECTED_CHECKS && !isConnected(id))) lost(id);
       }
     }

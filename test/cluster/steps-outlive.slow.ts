@@ -4,8 +4,9 @@
  */
 import { describe, expect, test } from "vitest";
 import type { StepOptions } from "../../src/api/context.ts";
+import { defineWorkflow } from "../../src/api/definition.ts";
 import { defineQueue } from "../../src/api/queue.ts";
-import { openSteps } from "./open.ts";
+import { NODES, openSteps, openWithLeader, pause } from "./open.ts";
 import { type Done, StepsWorld } from "./steps-world.ts";
 
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
@@ -265,4 +266,20 @@ test("a younger step of the leader runs again when another node leads", async ()
   await cluster.advance(100);
   await cluster.leadBy(others[0] ?? "");
   expect(attemptsOf(await endOf(steps))).toEqual(times(4, 2));
+});
+
+test("a step of a dead node runs again, however late the next leader replays its run", async () => {
+  const job = defineWorkflow({ name: "job", version: 1 }, async (ctx) =>
+    ctx.step("export", async ({ attempt }) => (attempt === 1 ? pause(3_600_000) : attempt)),
+  );
+  const at = await openWithLeader({ seed: 1, nodes: NODES, workflows: [] });
+  await at.leadBy("n1");
+  at.node("n1").registerWorkflow(job);
+  await at.wait(at.node("n1").startWorkflow(job, undefined, { workflowId: "one" }));
+  await at.advance(2000);
+  at.kill("n1");
+  await at.advance(10_000);
+  for (const nodeId of ["n2", "n3"]) at.node(nodeId).registerWorkflow(job);
+  const result = at.node("n2").getRun("one").waitForCompletion({ timeout: "10s" });
+  expect(await at.wait(result)).toBe(2);
 });
