@@ -7,6 +7,7 @@ import {
   ATTRIBUTE_BYTES,
   ATTRIBUTES,
   BULK_ITEMS,
+  CALLS_AT_ONCE,
   HISTORY_BYTES,
   HISTORY_EVENTS,
   INBOX_BYTES,
@@ -357,7 +358,8 @@ export const NODE_CALLS = {
   ],
   "WorkflowContext.map": [
     fillsHistory(HISTORY_EVENTS, HISTORY_STEPS, async (ctx, count) => {
-      await ctx.map("all", times(count, Number), (own, item) => own.step("count", () => item));
+      const each = (own, item) => own.step("count", () => item);
+      await ctx.map("all", times(count, Number), each, { concurrency: CALLS_AT_ONCE });
     }),
   ],
   "WorkflowContext.replicatedVar": oneValue(
@@ -432,7 +434,8 @@ export const NODE_CALLS = {
   "RunCalls.runChild": [
     ...oneValue(inWorkflow((ctx, input) => ctx.runChild(echo, input))),
     fillsHistory(HISTORY_EVENTS, HISTORY_CHILDREN, async (ctx, count) => {
-      await ctx.map("all", times(count, Number), (own, item) => own.runChild(echo, item));
+      const each = (own, item) => own.runChild(echo, item);
+      await ctx.map("all", times(count, Number), each, { concurrency: CALLS_AT_ONCE });
     }),
   ],
   "RunCalls.startChild": oneValue(

@@ -19,6 +19,9 @@ export const APPROVAL_RUNS = 50;
 export const CHART_INTERVALS = 36;
 export const STEP_QUEUES = 100;
 
+// docs/reference/steps.md
+export const CALLS_AT_ONCE = 10_000;
+
 // docs/reference/values.md
 export const VALUE_LEVELS = 64;
 
