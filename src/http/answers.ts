@@ -583,7 +583,7 @@ export interface StreamPartAnswer {
 
 /**
  * `GET /runs/{id}/streams/{name}?run=&from=0&limit=500`. With `accept: application/x-ndjson` each line is one part, and `?follow=true`
- * streams new parts until the run ends. A page ends with the part that takes it to 1 MiB, so a short one need not be the last.
+ * streams new parts until the run ends. Without `limit`, a page also ends with the part that takes it to 1 MiB.
  */
 export interface StreamAnswer {
   readonly asOf: AsOf;

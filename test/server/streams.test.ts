@@ -57,7 +57,19 @@ test("a stream is read in pages, and as lines until the run has ended", async ()
   expect(limited.text.trimEnd().split("\n")).toHaveLength(2);
 });
 
-test("a page ends at a megabyte, and a client continues to the end of the stream", async () => {
+test("a large page has as many parts as its limit asks for, and may be compressed", async () => {
+  await served.runtime.runWorkflow(painter, undefined, { workflowId: "whole" });
+  const response = await fetch(`${served.server.url}api/v1/runs/whole/streams/pictures?limit=6`);
+  expect(response.headers.get("content-length")).toBeNull();
+  expect(response.headers.get("cache-control")).toBe("no-store");
+  const { parts, next } = (await response.json()) as StreamAnswer;
+  expect([parts.map(({ chunk }) => PICTURES.indexOf(chunk as string)), next]).toEqual([
+    [0, 1, 2, 3, 4, 5],
+    6,
+  ]);
+});
+
+test("a page without a limit ends at a megabyte, and a client continues to the end of the stream", async () => {
   await served.runtime.runWorkflow(painter, undefined, { workflowId: "painter" });
   const pageFrom = async (from: number): Promise<unknown> => {
     const { body } = await served.get<StreamAnswer>(`/runs/painter/streams/pictures?from=${from}`);

@@ -81,15 +81,11 @@ function StreamText({
       if (next.current >= length && !isAtWork(open)) return;
       isReading = true;
       try {
+        const from = Math.max(next.current, length - SHOWN.parts);
         const path = runPath(workflowId, `/streams/${pathPart(name)}`);
-        // A page of large chunks has only a few, so the next one is read without waiting for the next poll.
-        do {
-          const from = Math.max(next.current, length - SHOWN.parts);
-          const { parts } = await read<StreamAnswer>(path, { run: runNumber, from, limit: PAGE });
-          next.current = from + parts.length;
-          if (parts.length === 0) break;
-          passages.value = withParts(passages.value, parts);
-        } while (next.current < length && element.current !== null);
+        const { parts } = await read<StreamAnswer>(path, { run: runNumber, from, limit: PAGE });
+        next.current = from + parts.length;
+        if (parts.length > 0) passages.value = withParts(passages.value, parts);
         problem.value = null;
       } catch (error) {
         problem.value = errorText(error);

@@ -1,7 +1,7 @@
 /** Responses that stay open or are too large to build at once, written so that they pass through proxies and compression middleware. */
 import { type ValueView, withoutMessages } from "../../http/values.ts";
 
-/** A response is built in chunks of about this size, and a page of a stream ends at it. */
+/** A response is built in chunks of about this size, and a page of a stream without a `limit` ends at it. */
 export const CHUNK_BYTES: number = 1024 * 1024;
 
 /** Keeps proxies and middleware from compressing or buffering a response, which would hold its lines back. */
@@ -117,8 +117,13 @@ export async function jsonResponse<T>(
       await pieces.return();
     },
   });
+  // Unlike lines, this body may be compressed, because a client can use it only when it is complete.
   return new Response(body, {
-    headers: { "content-type": "application/json", ...STREAMING_HEADERS },
+    headers: {
+      "content-type": "application/json",
+      ...STREAMING_HEADERS,
+      "cache-control": "no-store",
+    },
   });
 }
 

@@ -1,10 +1,16 @@
 /** The routes that read streams. */
 import type { StreamPart } from "../../api/streams.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
-import type { StreamPartAnswer } from "../../http/answers.ts";
+import type { StreamAnswer, StreamPartAnswer } from "../../http/answers.ts";
 import { shownValue, type ValueView } from "../../http/values.ts";
 import { consistency, flag, runSelection, wait, whole } from "../base/query-schemas.ts";
-import { acceptsLines, CHUNK_BYTES, jsonLinesResponse } from "../base/streaming.ts";
+import {
+  acceptsLines,
+  CHUNK_BYTES,
+  jsonLinesResponse,
+  jsonResponse,
+  listText,
+} from "../base/streaming.ts";
 import { type Route, route } from "./route.ts";
 import { streamsOfRun } from "./run-description.ts";
 import { targetOf } from "./run-reads.ts";
@@ -67,26 +73,27 @@ export const streamReads: readonly Route[] = [
       const parts = run.stream(name, options);
       const answerOf = (part: StreamPart): StreamPartAnswer => partAnswer(part, view);
       if (areLines) return jsonLinesResponse(request, parts, { limit, answerOf });
-      const page: StreamPartAnswer[] = [];
-      let [bytes, isFull] = [0, false];
-      for await (const part of parts) {
-        const answer = answerOf(part);
-        bytes += Buffer.byteLength(JSON.stringify(answer));
-        isFull = page.push(answer) === (limit ?? PARTS_DEFAULT) || bytes >= CHUNK_BYTES;
-        if (isFull) break;
+      let [count, bytes, isFull] = [0, 0, false];
+      async function* page(): AsyncGenerator<StreamPartAnswer[]> {
+        for await (const part of parts) {
+          const answer = answerOf(part);
+          yield [answer];
+          count += 1;
+          if (limit === undefined) bytes += Buffer.byteLength(JSON.stringify(answer));
+          isFull = count === (limit ?? PARTS_DEFAULT) || bytes >= CHUNK_BYTES;
+          if (isFull) return;
+        }
       }
-      const next = status === "running" || isFull ? from + page.length : null;
-      const areValuesHidden = view.areHidden;
       const body = {
         asOf: node.asOf(),
         workflowId,
         runNumber,
         startedAt,
-        parts: page,
-        next,
-        areValuesHidden,
+        parts: listText(page(), view),
+        next: () => (status === "running" || isFull ? from + count : null),
+        areValuesHidden: view.areHidden,
       };
-      return { status: 200, body };
+      return jsonResponse<StreamAnswer>(body, view);
     },
   }),
 ];
