@@ -31,7 +31,8 @@ describe.each(IMPORTS)("$count runs of $bytes bytes complete in $heap MiB", (siz
     const node = new ImportingNode(heap, { url });
     await node.ask("leader");
     const pool = new Pool({ connectionString: url });
-    const starts = Array(1000).fill({ input: "x".repeat(bytes) });
+    const input = "x".repeat(bytes);
+    const starts = Array.from({ length: 1000 }, () => ({ input }));
     for (let sent = 0; sent < count; sent += starts.length)
       await inbox().startWorkflows(pool, "convert", starts);
     await pool.end();

@@ -29,7 +29,7 @@ const COMMANDS = {
   async start({ count: total, bytes, shape = "text" }) {
     const input = INPUTS[shape](bytes);
     for (let left = total; left > 0; left -= 1000) {
-      const starts = Array(Math.min(left, 1000)).fill({ input });
+      const starts = Array.from({ length: Math.min(left, 1000) }, () => ({ input }));
       for (const { reason } of await runtime.startWorkflows(convert, starts))
         if (reason) throw reason;
     }

@@ -55,12 +55,12 @@ const BODIES: Record<string, (ctx: WorkflowContext) => Promise<unknown>> = {
 };
 
 describe.each([
-  { name: "one node", open: TestRuntime.open },
-  { name: "three nodes", open: TestCluster.open },
-])("on $name", ({ open }) => {
+  { name: "one node", kind: TestRuntime },
+  { name: "three nodes", kind: TestCluster },
+])("on $name", ({ kind }) => {
   test.each(Object.entries(BODIES))("runs are garbage after %s", async (_, body) => {
     const { workflow, countKept } = keeper(body);
-    await using runtime = await open({ workflows: [workflow], idleEviction: "100ms" });
+    await using runtime = await kind.open({ workflows: [workflow], idleEviction: "100ms" });
     await runtime.startWorkflows(
       workflow,
       range(20).map((at) => ({ input: { at } })),
@@ -121,7 +121,7 @@ test("queries keep no more ended runs in memory than maxResidentBytes allows", a
   const runs = await Promise.all(range(8).map(() => runtime.startWorkflow(workflow, input)));
   await runtime.sleep("1s");
   const answers = await Promise.all(runs.map((run) => run.query("keys")));
-  expect(answers).toEqual(Array(8).fill(["text"]));
+  expect(answers).toEqual(runs.map(() => ["text"]));
   await setImmediate();
   expect(countKept()).toBeLessThanOrEqual(2);
 });

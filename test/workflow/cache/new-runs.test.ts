@@ -177,9 +177,9 @@ describe.each([1, 3])("on %d nodes, an import that exceeds the heap", (count) =>
 });
 
 test.each([
-  { name: "the heap has room", heapRuns: 100 },
-  { name: "no limit is exceeded", maxResidentRuns: 100 },
-])("no run waits while $name", async ({ name: _, ...options }) => {
+  { name: "the heap has room", options: { heapRuns: 100 } },
+  { name: "no limit is exceeded", options: { maxResidentRuns: 100 } },
+])("no run waits while $name", async ({ options }) => {
   await using nodes = new Nodes(3, options);
   await nodes.startImport();
   expect([nodes.calls.length, nodes.warnings]).toEqual([IDS.length, []]);
