@@ -124,7 +124,9 @@ describe.each([1, 3])("on %d nodes, an import that exceeds the heap", (count) =>
     const loaded = nodes.cluster.entry.group.cachedRunCount;
     const expected = IDS.map((_, at) => (at < loaded ? "operation" : "memory"));
     const described = await Promise.all(IDS.map((id) => nodes.getRun(id).describe()));
-    expect(described.map(({ waitingFor }) => waitingFor)).toEqual(expected);
+    // A follower loads the runs whose steps it gets, whatever their order.
+    const reasons = described.map(({ waitingFor }) => waitingFor);
+    expect(count === 1 ? reasons : reasons.toSorted().toReversed()).toEqual(expected);
     const { runs } = await nodes.listRuns();
     expect(runs.filter(({ waitingFor }) => waitingFor === "memory")).toHaveLength(
       IDS.length - loaded,
@@ -168,7 +170,7 @@ describe.each([1, 3])("on %d nodes, an import that exceeds the heap", (count) =>
     await nodes.startImport();
     const leader = await nodes.leader();
     for (const follower of nodes.nodeIds.filter((nodeId) => nodeId !== leader))
-      expect(nodes.cluster.nodes.core(follower).group.cachedRunCount).toBeLessThan(20);
+      expect(nodes.cluster.nodes.core(follower).group.cachedRunCount).toBeLessThan(nodes.cached);
     await nodes.restart(leader);
     await nodes.sleep("40s");
     expect(nodes.cached).toBeLessThanOrEqual(ALLOWED + 2);
