@@ -282,6 +282,8 @@ export class CachedRuns {
     if (suspicion !== null) {
       progress.started(false);
       this.#executor(slot, registered).block(new WorkflowStuckError({ workflowId, suspicion }));
+      // It gets no turn, and must not count as loading permanently.
+      this.#eviction.active(slot);
       return;
     }
     slot.buffered = [];

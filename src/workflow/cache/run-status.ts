@@ -97,7 +97,8 @@ export class RunStatusReader {
     const waitingFor = this.waitingFor(run);
     const active = this.#slots.active(run);
     const hasCode = active && this.#cachedRuns.definitionOf({ run: active }) !== undefined;
-    // A run that waits in a queue or for memory has not started anything, so it is not worth loading. In the other two cases it cannot be loaded.
+    // A run that waits in a queue or for memory has not started anything, so it is not worth loading. In the other two cases it
+    // cannot be loaded.
     const isHere =
       !this.#isStopped() && hasCode && waitingFor !== "queue" && waitingFor !== "memory";
     const slot = isHere ? this.#slots.wake(run) : undefined;

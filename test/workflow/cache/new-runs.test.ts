@@ -125,7 +125,7 @@ describe.each([1, 3])("on %d nodes, an import that exceeds the heap", (count) =>
     const expected = IDS.map((_, at) => (at < loaded ? "operation" : "memory"));
     const described = await Promise.all(IDS.map((id) => nodes.getRun(id).describe()));
     // A follower loads the runs whose steps it gets, whatever their order.
-    const reasons = described.map(({ waitingFor }) => waitingFor);
+    const reasons = described.map(({ waitingFor }) => `${waitingFor}`);
     expect(count === 1 ? reasons : reasons.toSorted().toReversed()).toEqual(expected);
     const { runs } = await nodes.listRuns();
     expect(runs.filter(({ waitingFor }) => waitingFor === "memory")).toHaveLength(
