@@ -2,7 +2,6 @@
  * Goal: nothing keeps the values of a run that has ended or was evicted, even while other runs keep the node busy. Method: each function
  * holds an object, to which the test has a weak reference.
  */
-import { setImmediate } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { describe, expect, test } from "vitest";
@@ -18,6 +17,14 @@ import { range } from "../../support/suite.ts";
 setFlagsFromString("--expose-gc");
 const collectGarbage: () => void = runInNewContext("gc");
 
+/** V8 may hold a function and its variables for a moment, as while it compiles it. Virtual time stands still during this wait. */
+const SOON = { timeout: 10_000 };
+
+function countAlive(references: readonly WeakRef<object>[]): number {
+  collectGarbage();
+  return references.filter((one) => one.deref() !== undefined).length;
+}
+
 /** A workflow whose function keeps its input for as long as it can be queried. */
 function keeper(body: (ctx: WorkflowContext) => Promise<unknown>) {
   const inputs: WeakRef<object>[] = [];
@@ -27,10 +34,7 @@ function keeper(body: (ctx: WorkflowContext) => Promise<unknown>) {
     await body(ctx);
     return Object.keys(input);
   });
-  const countKept = (): number => {
-    collectGarbage();
-    return inputs.filter((input) => input.deref() !== undefined).length;
-  };
+  const countKept = (): number => countAlive(inputs);
   return { workflow, countKept };
 }
 
@@ -66,8 +70,7 @@ describe.each([
       range(20).map((at) => ({ input: { at } })),
     );
     await runtime.sleep("5s");
-    await setImmediate();
-    expect(countKept()).toBe(0);
+    await expect.poll(countKept, SOON).toBe(0);
   });
 });
 
@@ -86,9 +89,7 @@ test("a run that has had its turn is garbage although the queue of turns never e
   };
   const ended = [...range(20).map(() => false), true, true].map(enqueue).slice(0, 20);
   scheduler.iterate();
-  await setImmediate();
-  collectGarbage();
-  expect(ended.filter((taker) => taker.deref() !== undefined)).toEqual([]);
+  await expect.poll(() => countAlive(ended), SOON).toBe(0);
   turns.stop();
 });
 
@@ -110,8 +111,7 @@ test("a run is garbage if a query has let it overtake the woken runs that still 
   await runtime.getRun("last").waitForCompletion();
   // The process keeps the one wait that was awaited last.
   await runtime.runWorkflow(other);
-  await setImmediate();
-  expect(countKept()).toBe(runtime.executions("hang"));
+  await expect.poll(countKept, SOON).toBe(runtime.executions("hang"));
 });
 
 test("queries keep no more ended runs in memory than maxResidentBytes allows", async () => {
@@ -122,6 +122,5 @@ test("queries keep no more ended runs in memory than maxResidentBytes allows", a
   await runtime.sleep("1s");
   const answers = await Promise.all(runs.map((run) => run.query("keys")));
   expect(answers).toEqual(runs.map(() => ["text"]));
-  await setImmediate();
-  expect(countKept()).toBeLessThanOrEqual(2);
+  await expect.poll(countKept, SOON).toBeLessThanOrEqual(2);
 });
