@@ -181,8 +181,8 @@ export interface RuntimeOptions<L = Logger> {
   /** Maximum size of one run's history in bytes; 0 for no limit. @defaultValue 50 MiB */
   historyBytesMax?: ByteSize | undefined;
   /**
-   * Maximum bytes of calls and results in flight to the log. Further calls are rejected (`ERR_OVERLOADED`), but large values leave
-   * capacity for calls below 256 KiB.
+   * Maximum bytes of calls and results in flight to the log. From three quarters of it, calls are rejected (`ERR_OVERLOADED`),
+   * but large values leave capacity for calls below 256 KiB.
    * @defaultValue 64 MiB, or four times `payloadBytesMax` if that is more
    */
   inFlightBytesMax?: ByteSize | undefined;
