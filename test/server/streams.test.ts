@@ -97,3 +97,15 @@ test.each([
   const answer = await served.get(path);
   expect([answer.status, answer.body]).toEqual([status, expect.objectContaining({ code })]);
 });
+
+test("a reader of a long stream lets other work run between its pages", async () => {
+  const run = await served.runtime.startWorkflow(painter);
+  await run.waitForCompletion();
+  let otherWork = 0;
+  const seen = new Set<number>();
+  for await (const _ of run.stream("pictures")) {
+    seen.add(otherWork);
+    setImmediate(() => (otherWork += 1));
+  }
+  expect(seen.size).toBe(PICTURES.length);
+});

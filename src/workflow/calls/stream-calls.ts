@@ -108,7 +108,12 @@ export class StreamCalls implements StreamSink {
     await this.#context.bounded(bounds, () => applyLoop.readable(bounds));
     const run = foundRun(applyLoop.machine, target);
     const answer = this.#read(run, request);
-    if (!wait || answer.isLast || answer.parts.length > 0) return answer;
+    if (answer.parts.length > 0) {
+      // The read is synchronous, so a reader that keeps up would otherwise block the thread until the end of the stream.
+      await new Promise<void>((resolve) => this.scheduler.setImmediate(resolve));
+      return answer;
+    }
+    if (!wait || answer.isLast) return answer;
     await this.#context.until(bounds.abortSignal, (call) =>
       subscribe(this.#readers, runKeyOf(run), { name, call }),
     );
