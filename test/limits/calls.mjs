@@ -86,13 +86,16 @@ const forked = (fixture) => ({
   },
 });
 
-/** A row whose workflow function makes `count` calls, which fill its history, and past the limit three more. */
-function fillsHistory(limit, count, fn) {
+/**
+ * A row whose workflow function makes `count` calls, which fill its history. Past the limit it makes three more, beside those that are in
+ * flight when the history becomes full, whose results are still recorded.
+ */
+function fillsHistory(limit, count, fn, atOnce = 1) {
   const call = inWorkflow(fn);
   return {
     limit: limit === HISTORY_BYTES ? "a history of the most bytes" : "a history of the most events",
     at: (world) => call(world, count),
-    past: (world) => call(world, count + 3),
+    past: (world) => call(world, count + atOnce + 2),
     refusal: { code: "ERR_HISTORY_LIMIT", limit },
     isCostly: true,
   };
@@ -357,10 +360,15 @@ export const NODE_CALLS = {
     }),
   ],
   "WorkflowContext.map": [
-    fillsHistory(HISTORY_EVENTS, HISTORY_STEPS, async (ctx, count) => {
-      const each = (own, item) => own.step("count", () => item);
-      await ctx.map("all", times(count, Number), each, { concurrency: CALLS_AT_ONCE });
-    }),
+    fillsHistory(
+      HISTORY_EVENTS,
+      HISTORY_STEPS,
+      async (ctx, count) => {
+        const each = (own, item) => own.step("count", () => item);
+        await ctx.map("all", times(count, Number), each, { concurrency: CALLS_AT_ONCE });
+      },
+      CALLS_AT_ONCE,
+    ),
   ],
   "WorkflowContext.replicatedVar": oneValue(
     inWorkflow(async (ctx, value) => (await ctx.replicatedVar("one", value)).value),
@@ -433,10 +441,15 @@ export const NODE_CALLS = {
 
   "RunCalls.runChild": [
     ...oneValue(inWorkflow((ctx, input) => ctx.runChild(echo, input))),
-    fillsHistory(HISTORY_EVENTS, HISTORY_CHILDREN, async (ctx, count) => {
-      const each = (own, item) => own.runChild(echo, item);
-      await ctx.map("all", times(count, Number), each, { concurrency: CALLS_AT_ONCE });
-    }),
+    fillsHistory(
+      HISTORY_EVENTS,
+      HISTORY_CHILDREN,
+      async (ctx, count) => {
+        const each = (own, item) => own.runChild(echo, item);
+        await ctx.map("all", times(count, Number), each, { concurrency: CALLS_AT_ONCE });
+      },
+      CALLS_AT_ONCE,
+    ),
   ],
   "RunCalls.startChild": oneValue(
     inWorkflow(async (ctx, input) => (await ctx.startChild(echo, input)).waitForCompletion()),
