@@ -245,6 +245,8 @@ interface FailedAttempts {
   readonly isUnanswered: boolean;
 }
 
+const PREPARED_BYTES_MAX = 64 * 1024;
+
 /** A proposed payload with the copy that was decoded from its bytes. */
 export interface Prepared {
   readonly payload: Uint8Array;
@@ -401,10 +403,10 @@ export class Operation {
 
   /**
    * Keeps the copy that the leader decoded to check its payload. If the same bytes are committed, the function gets this copy and they are
-   * not decoded again.
+   * not decoded again. A large copy is not kept, because a burst of large results waits for the log, and would fill the heap meanwhile.
    */
   prepare(prepared: Prepared): void {
-    this.#prepared = prepared;
+    this.#prepared = prepared.payload.length <= PREPARED_BYTES_MAX ? prepared : null;
   }
 
   /**

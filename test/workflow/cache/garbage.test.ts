@@ -74,6 +74,26 @@ describe.each([
   });
 });
 
+test("a parent does not keep the input of a child that is still starting", async () => {
+  const inputs: WeakRef<object>[] = [];
+  const validate = () => new Promise<never>(() => {});
+  const input = { "~standard": { version: 1, vendor: "test", validate } } as const;
+  const child = defineWorkflow({ name: "child", version: 1, input }, async () => {});
+  const newInput = (): object => {
+    const value = { text: "x" };
+    inputs.push(new WeakRef(value));
+    return value;
+  };
+  const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) =>
+    Promise.all(range(20).map(() => ctx.runChild(child, newInput()))),
+  );
+  await using runtime = await TestRuntime.open({ workflows: [parent, child] });
+  await runtime.startWorkflow(parent);
+  await runtime.sleep(1);
+  expect(inputs).toHaveLength(20);
+  await expect.poll(() => countAlive(inputs), SOON).toBe(0);
+});
+
 test("a run that has had its turn is garbage although the queue of turns never empties", async () => {
   const scheduler = new LoopScheduler();
   const onError = (error: unknown) => expect.unreachable(String(error));

@@ -363,7 +363,8 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     ...args: StartArgs<InputOf<W>, ChildOptions>
   ): Promise<OutputOf<W>> {
     const run = async (): Promise<OutputOf<W>> => {
-      const child = await this.startChild(definition, ...args);
+      // The arguments are taken out of their array, which would keep the input in the heap until the child has started.
+      const child = await this.startChild(definition, ...(args.splice(0) as typeof args));
       return child.waitForCompletion();
     };
     return this.#calls.trackPart(run());
