@@ -67,7 +67,7 @@ export interface RunSummary {
    * - `blocked`: its function cannot continue here; the node's log has the reason.
    * - `paused`: it is waiting for `resume`.
    * - `queue`: it is waiting in a queue and has not started executing.
-   * - `memory`: it is new, and waits until other runs have left room in this node's heap.
+   * - `memory`: it is new or has grown, and waits until other runs have left room in this node's heap.
    * - `operation`: anything else.
    */
   readonly waitingFor:

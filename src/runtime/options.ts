@@ -150,8 +150,8 @@ export interface RuntimeOptions<L = Logger> {
    */
   maxResidentRuns?: number | undefined;
   /**
-   * Maximum total history size of the cached runs, which approximates the memory that their functions hold. Large runs are evicted first,
-   * and are replayed when needed again.
+   * Maximum total history size of the cached runs, which approximates the memory that their functions hold. Each object or array in a
+   * run's input counts as 64 bytes more. Large runs are evicted first, and are replayed when needed again.
    * @defaultValue a quarter of the heap limit (`node --max-old-space-size`)
    */
   maxResidentBytes?: ByteSize | undefined;

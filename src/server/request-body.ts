@@ -4,12 +4,10 @@ import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
 import { checked, listIn } from "../http/checked.ts";
 import { LARGE_BODY_BYTES } from "../http/values.ts";
 import { strictText } from "../util/file-text.ts";
+import { objectBytesOf } from "../util/heap.ts";
 import { parseJson } from "../util/json-text.ts";
 import type { BodyOwner, LargeBodies } from "./large-bodies.ts";
 import type { RequestContext } from "./routes/route.ts";
-
-/** Size of an empty object or array in the heap, in bytes. Its JSON has two. */
-const CONTAINER_BYTES = 64;
 
 /** The body of one request. */
 export class RequestBody implements BodyOwner {
@@ -56,7 +54,7 @@ export class RequestBody implements BodyOwner {
       throw tooLarge(listIn(schema), limitBytes, actualBytes);
     }
     const whole = Buffer.concat(chunks.splice(0));
-    const heapBytes = parsedBytes(whole);
+    const heapBytes = whole.length + objectBytesOf(whole);
     if (heapBytes >= LARGE_BODY_BYTES) await this.#large.toParse(this, heapBytes);
     const text = strictText(whole, "the body");
     const parsed = parseJson(text === "" ? "{}" : text);
@@ -68,15 +66,6 @@ export class RequestBody implements BodyOwner {
   release(): void {
     this.#large.release(this);
   }
-}
-
-/** Estimates the size of JSON in the heap. A bracket inside a string counts too, which at worst makes other bodies wait for this one. */
-function parsedBytes(json: Buffer): number {
-  let containers = 0;
-  for (const bracket of [0x5b, 0x7b])
-    for (let at = json.indexOf(bracket); at >= 0; at = json.indexOf(bracket, at + 1))
-      containers += 1;
-  return json.length + containers * CONTAINER_BYTES;
 }
 
 /** Returns the error for a body over the limit. If the body is a list, the remedy is to split it. */

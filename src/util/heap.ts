@@ -1,5 +1,5 @@
 /**
- * The size of this thread's heap, and how much of it is in use.
+ * The size of this thread's heap, how much of it is in use, and how much a value will take.
  *
  * A process aborts when its old generation is full. V8 reports only `heap_size_limit`, which adds the young generation. By default that is
  * a small part of the heap, but it does not shrink with `--max-old-space-size`: with 128, `heap_size_limit` is 176 MiB on Node.js 20 and
@@ -18,6 +18,9 @@ export interface Heap {
 }
 
 const MEBIBYTE = 2 ** 20;
+/** Size of an empty object or array in the heap. */
+const OBJECT_BYTES = 64;
+const OPENING_BRACKETS = [0x5b, 0x7b];
 
 /** Read once, because a program may change `NODE_OPTIONS` for its child processes. */
 const CONFIGURED_BYTES = configuredBytes();
@@ -27,6 +30,20 @@ export const threadHeap: Heap = {
   bytesMax: () => Math.min(CONFIGURED_BYTES, v8.getHeapStatistics().heap_size_limit),
   usedBytes: () => v8.getHeapStatistics().used_heap_size,
 };
+
+/**
+ * Estimates how much heap the objects and arrays of a JSON text take once it is parsed, in addition to its length. A bracket inside a string
+ * counts too.
+ */
+export function objectBytesOf(json: Uint8Array): number {
+  let count = 0;
+  for (const bracket of OPENING_BRACKETS) {
+    // The search of a Buffer is many times faster than that of a Uint8Array.
+    const next = (from: number): number => Buffer.prototype.indexOf.call(json, bracket, from);
+    for (let at = next(0); at >= 0; at = next(at + 1)) count += 1;
+  }
+  return count * OBJECT_BYTES;
+}
 
 /** Returns the size of the old generation that is set, in Node.js's order of precedence; Infinity if none is. */
 function configuredBytes(): number {

@@ -9,12 +9,23 @@ const service = new Promise((resolve) => (answer = resolve));
 const convert = defineWorkflow({ name: "convert", version: 1 }, async (ctx, input) =>
   ctx.step("call", () => service.then(() => input.length)),
 );
+const download = defineWorkflow({ name: "download", version: 1 }, async (ctx, bytes) => {
+  const document = await ctx.step("download", () => "x".repeat(bytes));
+  return ctx.step("call", () => service.then(() => document.length));
+});
+const split = defineWorkflow({ name: "split", version: 1 }, async (ctx, bytes) => {
+  const parts = Array.from({ length: 20 }, (_, at) => `${at}`);
+  return ctx.map("parts", parts, (own, part) => own.runChild(convert, part.padEnd(bytes, "x")));
+});
+const workflows = [convert, download, split];
 const log = url && (await import("raftwork/postgres")).postgresLog({ url });
-const runtime = await WorkflowRuntime.open({ ...options, log, workflows: [convert] });
+const runtime = await WorkflowRuntime.open({ ...options, log, workflows });
 
 const INPUTS = {
   text: (bytes) => "x".repeat(bytes),
   rows: (bytes) => Array.from({ length: bytes / 25 }, (_, id) => ({ id, sku: `a${id}` })),
+  points: (bytes) => Array.from({ length: bytes / 10 }, (_, at) => [100 + (at % 900), 500]),
+  size: (bytes) => bytes,
 };
 
 const count = (status) => runtime.countRuns({ status }, { callTimeout: "5m" });
@@ -26,15 +37,23 @@ async function untilOpen(expected) {
 }
 
 const COMMANDS = {
-  async start({ count: total, bytes, shape = "text" }) {
+  async start({ count: total, bytes, shape = "text", workflow = "convert" }) {
     const input = INPUTS[shape](bytes);
     for (let left = total; left > 0; left -= 1000) {
       const starts = Array.from({ length: Math.min(left, 1000) }, () => ({ input }));
-      for (const { reason } of await runtime.startWorkflows(convert, starts))
+      for (const { reason } of await runtime.startWorkflows(workflow, starts))
         if (reason) throw reason;
     }
   },
   running: (given) => untilOpen(given.count),
+  /** Resolves once the process has next to nothing to do, so that it has loaded all the runs that it will. */
+  async resting() {
+    for (let busyShare = 1; busyShare > 0.2; ) {
+      const before = performance.eventLoopUtilization();
+      await new Promise((resolve) => setTimeout(resolve, 1000));
+      busyShare = performance.eventLoopUtilization(before).utilization;
+    }
+  },
   leader: () => runtime.cluster.info().leaderNodeId,
   answer: () => answer(),
   completed: () => untilOpen(0).then(() => count("completed")),

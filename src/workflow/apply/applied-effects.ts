@@ -125,7 +125,7 @@ export class AppliedEffects {
       forkedFrom === undefined ? new RunProgress() : RunProgress.forked(firstOwn(forkedFrom));
     const slot = this.#slots.add(run, progress);
     // A fork already has a history, so it is hydrated like an existing run.
-    const executor = forkedFrom === undefined ? this.#cachedRuns.start(slot) : null;
+    const executor = forkedFrom === undefined ? this.#cachedRuns.start(slot, event) : null;
     if (executor !== null) executor.append(event);
     else if (this.#assigned === null && this.#cachedRuns.definitionOf(slot) === undefined) {
       // In a cluster another node may have the definition, and the leader warns if none has.

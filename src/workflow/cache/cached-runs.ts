@@ -4,6 +4,7 @@
  * An evicted run is woken by its next event, a due retry or the start of an attempt, and then waits in WakeQueue until the cache has room.
  * If a caller or a worker needs the run, it is hydrated at once. A run whose definition is missing keeps a slot without an executor, where
  * the registration of that definition finds it. A new run gets its executor at once, unless memory is short: then it waits there too.
+ * So does a run that has doubled in size since it was loaded, before its next event lets it start further steps.
  *
  * Hydration notes the newest seq s, reads events 0 to s, and buffers the events that arrive meanwhile, so the function gets every event
  * once, in order. Invariant: a run has at most one executor; a dropped one has no effect.
@@ -29,6 +30,7 @@ import { readRow, readValue } from "../../model/state/state-rows.ts";
 import { invariant } from "../../util/assert.ts";
 import { ChurnMap, ChurnSet } from "../../util/churn-map.ts";
 import { Fifo } from "../../util/fifo.ts";
+import { objectBytesOf } from "../../util/heap.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import { TaskGroup } from "../../util/task-group.ts";
 import type { Awaited } from "../attempt/awaited-runs.ts";
@@ -89,6 +91,7 @@ export class CachedRuns {
     this.#woken = new WakeQueue({
       scheduler: options.scheduler,
       cache: this.#eviction,
+      replayBytesMax: (maxResidentBytes ?? Infinity) / 10,
       slotOf: (run) => options.slots.get(run),
       hydrate: (slot) => {
         if (options.guard.isRecovering) this.#recovery ??= this.#crashLoopRecovery();
@@ -145,7 +148,8 @@ export class CachedRuns {
    * suspects the run or is recovering from crashes: the start may be an entry that is applied again, whose first turn crashed the node, so
    * the run must go through the precautions of `hydrate`. And it returns null if the run has to wait for memory.
    */
-  start(slot: RunSlot): RunExecutor | null {
+  start(slot: RunSlot, start: RunEvent): RunExecutor | null {
+    weighInput(slot, start);
     const registered = this.definitionOf(slot);
     const { guard, dispatcher } = this.#options;
     if (registered === undefined || guard.suspicionOf(slot.run) !== null) return null;
@@ -154,17 +158,19 @@ export class CachedRuns {
       return null;
     }
     if (this.#eviction.isShortOfMemory || this.#woken.hasNewRunsOf(slot.run.workflowName)) {
-      slot.isNewAndWaiting = true;
-      this.#maybeWarnOfNewRuns(slot.run);
+      this.#waitForHeap(slot);
       return null;
     }
     slot.progress.started(dispatcher.term !== null);
     return this.#executor(slot, registered);
   }
 
-  #maybeWarnOfNewRuns({ workflowName }: ActiveRun): void {
+  /** Marks a run as waiting for room in the heap. The leader warns of the first. */
+  #waitForHeap(slot: RunSlot): void {
+    slot.waitsForHeap = true;
     if (this.#hasWarnedOfNewRuns || this.#options.dispatcher.term === null) return;
     this.#hasWarnedOfNewRuns = true;
+    const { workflowName } = slot.run;
     const { maxResidentRuns, maxResidentBytes, heap } = this.#options.settings;
     const limits = { maxResidentRuns, maxResidentBytes, heapBytesMax: heap?.bytesMax() };
     this.#options.logger.warn({ workflowName, cachedRuns: this.size, ...limits }, NEW_RUNS_WAIT);
@@ -276,7 +282,7 @@ export class CachedRuns {
     const { dispatcher } = this.#options;
     const registered = this.definitionOf(slot);
     if (registered === undefined || slot.executor !== null || this.#stopped) return;
-    slot.isNewAndWaiting = false;
+    slot.waitsForHeap = false;
     const { workflowId } = run;
     const suspicion = this.#options.guard.suspicionOf(run);
     if (suspicion !== null) {
@@ -296,6 +302,7 @@ export class CachedRuns {
       // Skip those, or the function would get them twice.
       const later = (slot.buffered ?? []).filter(({ seq }) => seq > through);
       slot.buffered = null;
+      weighInput(slot, events[0]);
       // Look the definition up again, because a code reload may have replaced it during the read.
       const executor = this.#executor(slot, this.definitionOf(slot) ?? registered);
       progress.hydrated(run, dispatcher.term !== null);
@@ -309,17 +316,40 @@ export class CachedRuns {
   append(slot: RunSlot, event: RunEvent): void {
     const { run, executor, progress } = slot;
     if (slot.buffered !== null) slot.buffered.push(event);
-    else if (executor !== null) {
+    else if (executor !== null && this.#mustWaitAfterGrowth(slot, event)) {
+      this.#eviction.left(slot);
+      this.#woken.left(slot);
+      slot.dropExecutor();
+      progress.becomeBacklog();
+      progress.woken(run, event);
+      this.#waitForHeap(slot);
+      this.hydrateSoon(slot, "growth");
+    } else if (executor !== null) {
+      this.#eviction.grew(slot);
       progress.appended(run, event);
       executor.append(event);
     } else {
       progress.woken(run, event);
-      // The event of an operation shows a follower that the run has started on the leader.
-      if ("key" in event.command) slot.isNewAndWaiting = false;
+      // The event of an operation shows a follower that the leader executes the run.
+      if ("key" in event.command) slot.waitsForHeap = false;
       // An update does not wait for room in the cache, because its caller is waiting for the handler's answer.
       if (event.command.type === "Update") this.hydrate(slot);
-      else this.hydrateSoon(slot, slot.isNewAndWaiting && event.seq === 0 ? "start" : "event");
+      else this.hydrateSoon(slot, slot.waitsForHeap && event.seq === 0 ? "start" : "event");
     }
+  }
+
+  /**
+   * True if a run has doubled in size since it was loaded, memory is short, and the event ends all that the run had in flight. This is the
+   * only moment to evict it: its next step would keep it in memory. Doubling bounds the cost of its replays by twice that of its history.
+   */
+  #mustWaitAfterGrowth(slot: RunSlot, { command }: RunEvent): boolean {
+    if (slot.bytes < 2 * slot.enteredBytes || slot.tasks.size > 0) return false;
+    if (command.type === "Update" || !this.#eviction.isShortOfMemory) return false;
+    const { log, runs } = this.#options;
+    const isExempt = (_: RunSlot, { key }: Operation): boolean =>
+      "key" in command && command.key === key;
+    const now = log.machineTimeNow();
+    return slot.onSettled === null && isAnchored(slot, { now, runs, isExempt });
   }
 
   /** Called after each turn of a run, so that the run is not evicted as idle. */
@@ -397,7 +427,7 @@ export class CachedRuns {
     const { log, runs } = this.#options;
     if (slot.executor?.patches?.isGuessing === true)
       return slot.closures === 0 && slot.executor.state === "idle";
-    return isAnchored(slot, { now: log.machineTimeNow(), runs, isOnlyQueued: this.#isOnlyQueued });
+    return isAnchored(slot, { now: log.machineTimeNow(), runs, isExempt: this.#isOnlyQueued });
   }
 
   readonly #isOnlyQueued = (slot: RunSlot, step: Operation): boolean =>
@@ -442,6 +472,12 @@ function waitsForMemory(slot: RunSlot): boolean {
   const steps = [...evictedStepsOf(slot)];
   const isQueued = steps.length > 0 && steps.every(({ placement }) => placement.isWaiting);
   return slot.progress.state === "backlog" && (slot.isWoken || !isQueued);
+}
+
+/** Notes how much heap the input in a run's first event takes. */
+function weighInput(slot: RunSlot, first: RunEvent | undefined): void {
+  if (first?.command.type === "RunStart")
+    slot.inputObjectBytes = objectBytesOf(first.command.input);
 }
 
 interface HydrationRequest {

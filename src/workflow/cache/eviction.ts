@@ -3,7 +3,8 @@
  * ones, idle ones first, when `maxResidentRuns` or `maxResidentBytes` is exceeded.
  *
  * A function's memory cannot be measured. Nearly all of it comes from the run's history, so history bytes are counted. That overestimates a
- * function that keeps little of its data, but its replay time still grows with the history.
+ * function that keeps little of its data, but its replay time still grows with the history. The input stays in memory in any case, and
+ * may take seven times the size of its JSON, so its objects and arrays are counted too.
  *
  * Invariant: only an anchored run is evicted: the state knows all its pending operations, and it has nothing to consume and nothing in
  * flight. So an event or a timer in the state will wake it when there is work again. Each node evicts on its own. The leader also records
@@ -33,7 +34,7 @@ export interface EvictionOptions {
   /** A run that has had no turn for this long is evicted even if the cache has room. */
   readonly idleEvictionMs: number;
   readonly maxResidentRuns: number;
-  /** Limit on the total size of the cached runs' histories; Infinity for none. */
+  /** Limit on the total size of the cached runs (`RunSlot.bytes`); Infinity for none. */
   readonly maxResidentBytes: number;
   /** Undefined if the heap always has room. */
   readonly heap: Heap | undefined;
@@ -69,7 +70,7 @@ export class Eviction {
   readonly #cached = new ChurnSet<RunSlot>();
   readonly #sweepMs: number;
   #bytes = 0;
-  /** History bytes of the cached runs that have not had a turn, and so have not decoded their values into the heap. */
+  /** The sum of `RunSlot.loadingBytes`. */
   #loadingBytes = 0;
   #sweeps = 0;
   /** Number of turns and new runs since `trimSoon` last brought a trim forward. It estimates how many runs may have become evictable. */
@@ -94,7 +95,7 @@ export class Eviction {
   }
 
   /**
-   * True while a limit is exceeded and the heap is short. Only then do new runs wait: at the limits alone, programs that have more runs at
+   * True while a limit is exceeded and the heap is short. Only then do new and grown runs wait: at the limits alone, programs that have more runs at
    * work on a large heap would time out or hang.
    */
   get isShortOfMemory(): boolean {
@@ -105,9 +106,9 @@ export class Eviction {
   }
 
   /** Returns how much of the cache a run takes, in millionths: by count or by bytes, whichever is more. */
-  sharePpmOf({ run }: RunSlot): number {
+  sharePpmOf({ bytes }: RunSlot): number {
     const { maxResidentRuns, maxResidentBytes } = this.#options;
-    return Math.ceil(1e6 * Math.max(1 / maxResidentRuns, run.historyBytes / maxResidentBytes));
+    return Math.ceil(1e6 * Math.max(1 / maxResidentRuns, bytes / maxResidentBytes));
   }
 
   /** Counts a run as cached. Called as soon as its history is being read, so that reads in flight count towards the limits too. */
@@ -116,20 +117,27 @@ export class Eviction {
     this.#cached.add(slot);
     slot.cachedBytes ??= 0;
     this.active(slot);
-    this.#setLoading(slot, slot.run.historyBytes);
+    slot.enteredBytes = slot.bytes;
+    this.#setLoading(slot, slot.bytes);
     this.#armSweep();
     this.#armTrim();
   }
 
-  /** Called after each turn. Restarts the run's idle time, and accounts for the growth of its history. */
+  /** Called after each turn. Restarts the run's idle time. */
   active(slot: RunSlot): void {
     slot.activeAt = this.#sweeps;
     this.#activity += 1;
+    this.grew(slot);
     this.#setLoading(slot, 0);
-    const { cachedBytes, run } = slot;
-    if (cachedBytes === null || cachedBytes === run.historyBytes) return;
-    this.#bytes += run.historyBytes - cachedBytes;
-    slot.cachedBytes = run.historyBytes;
+  }
+
+  /** Accounts for the growth of a run's history. Called for each event, because a burst of them can wait long for their turns. */
+  grew(slot: RunSlot): void {
+    const { cachedBytes, bytes } = slot;
+    if (cachedBytes === null || cachedBytes === bytes) return;
+    this.#bytes += bytes - cachedBytes;
+    slot.cachedBytes = bytes;
+    this.#setLoading(slot, slot.loadingBytes + bytes - cachedBytes);
     if (this.#bytes > this.#options.maxResidentBytes) this.#armTrim();
   }
 
@@ -237,12 +245,12 @@ interface AnchorOptions {
   /** Machine time in ms, to tell whether a retry is already due. */
   readonly now: number;
   readonly runs: ActiveRunSource;
-  /** True for a step that only waits for a worker or a step queue, and so does not prevent eviction. @defaultValue no such exception */
-  readonly isOnlyQueued?: (slot: RunSlot, step: Operation) => boolean;
+  /** True for an operation that does not prevent eviction, such as a step that only waits for a worker. @defaultValue there is none */
+  readonly isExempt?: (slot: RunSlot, step: Operation) => boolean;
 }
 
 /** True if a run can be evicted safely: nothing is in flight, and the state has all that is needed to wake it. */
-export function isAnchored(slot: RunSlot, { now, runs, isOnlyQueued }: AnchorOptions): boolean {
+export function isAnchored(slot: RunSlot, { now, runs, isExempt }: AnchorOptions): boolean {
   const { executor, run } = slot;
   if (executor === null || slot.closures > 0 || !executor.isIdle) return false;
   // A paused run consumes no events and starts nothing until a Resume, which wakes it. So only work in flight keeps it cached.
@@ -256,7 +264,7 @@ export function isAnchored(slot: RunSlot, { now, runs, isOnlyQueued }: AnchorOpt
   for (const operation of executor.operations.pending()) {
     const { key, work, stoppedBy } = operation;
     if (!WORK_KINDS[work.type].hasTask) continue;
-    if (stoppedBy === null && isOnlyQueued?.(slot, operation) === true) continue;
+    if (stoppedBy === null && isExempt?.(slot, operation) === true) continue;
     if (run.pending(key)?.progress?.isParked && stoppedBy === null && !isInFailedSaga(operation))
       continue;
     const timer = timedOperation(run, key);

@@ -73,7 +73,7 @@ export class RunStatusReader {
     if (this.#cachedRuns.awaitsDefinition(run)) return "definition";
     if (this.#slots.get(run)?.executor?.state === "blocked") return "blocked";
     if (run.pauseSeq !== null) return "paused";
-    if (this.#slots.get(run)?.isNewAndWaiting === true) return "memory";
+    if (this.#slots.get(run)?.waitsForHeap === true) return "memory";
     return waitingQueueEntry(run) === undefined ? "operation" : "queue";
   }
 
@@ -97,7 +97,7 @@ export class RunStatusReader {
     const waitingFor = this.waitingFor(run);
     const active = this.#slots.active(run);
     const hasCode = active && this.#cachedRuns.definitionOf({ run: active }) !== undefined;
-    // A run that waits in a queue or for memory has not started anything, so it is not worth loading. In the other two cases it
+    // A run that waits in a queue or for memory has nothing in flight, so it is not worth loading. In the other two cases it
     // cannot be loaded.
     const isHere =
       !this.#isStopped() && hasCode && waitingFor !== "queue" && waitingFor !== "memory";

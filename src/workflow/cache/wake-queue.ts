@@ -1,7 +1,7 @@
 /**
  * WakeQueue has the evicted runs that have work to do, and hydrates them a few at a time while the cache is within its limits. A signal to
  * an evicted run, for example, goes from `AppliedEffects` to `CachedRuns.append`, which puts the run here in the state `backlog`. A run
- * that a caller or a worker needs skips this queue. New runs come here only while memory is short, and wait only as long as it is.
+ * that a caller or a worker needs skips this queue. New and grown runs come here only while memory is short, and wait only as long as it is.
  *
  * Runs wait in lanes, which are served round-robin. No lane is shared by two workflows, so that a burst of one does not delay the others.
  * Closing runs have lanes of their own, because their workflow ids accept no message until their last handlers are through.
@@ -20,9 +20,9 @@ import type { Eviction } from "./eviction.ts";
 
 /**
  * Why a run waits. `backlog`: a new process or leader must replay it. `step`: its waiting step has got a worker or has timed out. `event`:
- * it has a new event, or a retry is due. `start`: it is new, and memory is short.
+ * it has a new event, or a retry is due. `start`: it is new, and memory is short. `growth`: it has doubled in size, and memory is short.
  */
-export type WakeReason = "backlog" | "step" | "event" | "start";
+export type WakeReason = "backlog" | "step" | "event" | "start" | "growth";
 
 /** Maximum number of runs that are replaying at a time. */
 const REPLAYS_MAX = 64;
@@ -34,6 +34,8 @@ const STALL_CHECKS = 20;
 interface WakeQueueOptions {
   readonly scheduler: Scheduler;
   readonly cache: Pick<Eviction, "isFull" | "isShortOfMemory" | "sharePpmOf" | "trimSoon">;
+  /** Limit on the size of the runs that one lane replays at a time. Their inputs may prove far larger in the heap once they are read. */
+  readonly replayBytesMax: number;
   /** Returns the slot of a run; undefined if it has none, as after its end. */
   readonly slotOf: (run: ActiveRun) => RunSlot | undefined;
   readonly hydrate: (slot: RunSlot) => void;
@@ -59,10 +61,17 @@ class Lane {
   extendedPpm = 0;
   /** True if the lane has hydrated a run since the last check for stalls. */
   hasMoved = false;
+  /** Size of this lane's runs that are replaying. */
+  replayBytes = 0;
   readonly reason: WakeReason;
 
   constructor(reason: WakeReason) {
     this.reason = reason;
+  }
+
+  /** True if the lane waits only while memory is short. The others wait whenever the cache is full. */
+  get waitsForHeap(): boolean {
+    return this.reason === "start" || this.reason === "growth";
   }
 }
 
@@ -152,22 +161,23 @@ export class WakeQueue {
     if (slot !== undefined && lane.reason === "event") slot.isWoken = false;
   }
 
-  #hasRoom({ usedPpm, extendedPpm, reason }: Lane): boolean {
-    if (this.#replays >= REPLAYS_MAX) return false;
+  #hasRoom(lane: Lane): boolean {
+    const { usedPpm, extendedPpm, replayBytes, reason } = lane;
+    if (this.#replays >= REPLAYS_MAX || replayBytes > this.#options.replayBytesMax) return false;
     if (reason === "backlog" && this.#options.isDraining()) return false;
     const reservePpm = Math.max(RESERVE_PPM / this.#turns.size, extendedPpm);
-    return usedPpm < reservePpm || !this.#isFullFor(reason);
+    return usedPpm < reservePpm || !this.#isFullFor(lane);
   }
 
-  #isFullFor(reason: WakeReason): boolean {
+  #isFullFor({ waitsForHeap }: Lane): boolean {
     const { cache } = this.#options;
-    return reason === "start" ? cache.isShortOfMemory : cache.isFull;
+    return waitsForHeap ? cache.isShortOfMemory : cache.isFull;
   }
 
   #hydrate(slot: RunSlot, lane: Lane): void {
     const { cache, hydrate } = this.#options;
     lane.hasMoved = true;
-    if (this.#isFullFor(lane.reason) && !this.#inReserve.has(slot)) {
+    if (this.#isFullFor(lane) && !this.#inReserve.has(slot)) {
       const sharePpm = cache.sharePpmOf(slot);
       this.#inReserve.set(slot, { lane, sharePpm });
       lane.usedPpm += sharePpm;
@@ -176,10 +186,13 @@ export class WakeQueue {
     // A run that needs no replay was blocked at once. A blocked run is never evicted, so its part of the reserve is freed, here and below.
     // Otherwise its lane would lose that part permanently.
     if (slot.isSettled()) return this.left(slot);
+    const { bytes } = slot;
     this.#replays += 1;
+    lane.replayBytes += bytes;
     slot.whenSettled(() => {
       if (slot.executor?.state === "blocked") this.left(slot);
       this.#replays -= 1;
+      lane.replayBytes -= bytes;
       this.next();
     });
   }
@@ -209,7 +222,7 @@ export class WakeQueue {
     const isStuck = cache.isFull && isDispatching() && !isDraining();
     for (const lane of this.#turns) {
       const { first, size } = lane.waiting;
-      if (isStuck && !lane.hasMoved && first !== undefined && lane.reason !== "start") {
+      if (isStuck && !lane.hasMoved && first !== undefined && !lane.waitsForHeap) {
         if (lane.extendedPpm === 0) stalled(first, size);
         lane.extendedPpm = lane.usedPpm + (cache.isShortOfMemory ? 0 : 1);
       }

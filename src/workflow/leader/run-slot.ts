@@ -35,8 +35,8 @@ export class RunSlot {
   isRecovering = false;
   /** True while the run waits in the WakeQueue because of an event or a timer, so that further events do not queue it again. */
   isWoken = false;
-  /** True if the run found memory short at its start, and has not been executed since, as far as this node knows. */
-  isNewAndWaiting = false;
+  /** True if the run found memory short when it started or grew, and has not been executed since, as far as this node knows. */
+  waitsForHeap = false;
   /** On the leader: the linked list of the steps that kept waiting for a worker when the run was evicted (backlog.ts). */
   evictedSteps: EvictedStep | null = null;
   /** Number of the run's step functions still running here, even if aborted. They use its executor, so the run is not evicted until 0. */
@@ -49,8 +49,12 @@ export class RunSlot {
   activeAt = 0;
   /** Bytes that the run counts towards the cache's limit; null while it is not cached. */
   cachedBytes: number | null = null;
-  /** Size of the history from when the run enters the cache until its first turn; otherwise 0. */
+  /** The part of `cachedBytes` that has been added since the run's last turn, and so is not decoded into the heap yet. */
   loadingBytes = 0;
+  /** Size of the run when it last entered the cache. */
+  enteredBytes = 0;
+  /** Heap that the objects and arrays of the run's input take; 0 until this node has seen the input. */
+  inputObjectBytes = 0;
   /** The callers that wait in `whenSettled`; null if there are none, which saves an array for each slot. */
   onSettled: SettledWaiter[] | null = null;
   #term: RunTerm | null = null;
@@ -64,6 +68,11 @@ export class RunSlot {
   /** The leader's notes on this run in its present term. Created on first use, so a follower has none. */
   get term(): RunTerm {
     return (this.#term ??= new RunTerm());
+  }
+
+  /** The size of the run, by which the cache approximates its memory. */
+  get bytes(): number {
+    return this.run.historyBytes + this.inputObjectBytes;
   }
 
   termEnded(): void {

@@ -9,6 +9,7 @@ import { TestCluster } from "../../../src/testing/test-cluster.ts";
 import type { TestRuntimeOptions } from "../../../src/testing/test-runtime.ts";
 import { deferred } from "../../support/promises.ts";
 import { type LogLine, recordingLogger } from "../../support/recording-logger.ts";
+import { range } from "../../support/suite.ts";
 
 const RUN_BYTES = 1_000_000;
 const IDS = Array.from({ length: 60 }, (_, at) => `r${`${at}`.padStart(2, "0")}`);
@@ -19,6 +20,8 @@ class Nodes extends TestCluster {
   readonly cluster: SimulatedCluster;
   readonly lines: LogLine[];
   readonly service = deferred();
+  /** The heap that each cached run takes. */
+  runBytes = RUN_BYTES;
   /** The attempts of the import's step, in order. */
   readonly calls: string[] = [];
   readonly convert = defineWorkflow({ name: "convert", version: 1 }, async (ctx) => {
@@ -47,7 +50,7 @@ class Nodes extends TestCluster {
           const cached = () => (this.#isOpen(nodeId) ? this.#cachedOn(nodeId) : 0);
           const heap = {
             bytesMax: () => heapRuns * RUN_BYTES,
-            usedBytes: () => cached() * RUN_BYTES,
+            usedBytes: () => cached() * this.runBytes,
           };
           return { ...node, execution: { ...node.execution, heap } };
         },
@@ -67,7 +70,7 @@ class Nodes extends TestCluster {
     return this.lines.filter(({ level, message }) => level === "warn" && /memory/.test(message));
   }
 
-  async startImport(others: readonly AnyWorkflow[] = [], input?: string): Promise<void> {
+  async startImport(others: readonly AnyWorkflow[] = [], input?: unknown): Promise<void> {
     await this.cluster.open();
     for (const workflow of [this.convert, ...others]) this.registerWorkflow(workflow);
     const starts = IDS.map((workflowId) => ({ workflowId, input }));
@@ -199,4 +202,90 @@ test("inputs count before they are decoded, so a batch of large starts does not 
   await nodes.startImport([], "x".repeat(900_000));
   expect(most).toBeLessThan(18);
   await nodes.finish();
+});
+
+test("the objects of an input count towards maxResidentBytes, also after a restart", async () => {
+  const options = { maxResidentRuns: 100, maxResidentBytes: 1_000_000, heapRuns: 15 };
+  await using nodes = new Nodes(1, options);
+  // All inputs together have 360 kB of JSON, and take seven times as much in the heap.
+  const points = range(1000).map(() => [1, 2]);
+  await nodes.startImport([], points);
+  expect(nodes.cached).toBeLessThan(20);
+  await nodes.restart("a");
+  await nodes.sleep("1s");
+  expect(nodes.cached).toBeLessThan(35);
+  await nodes.finish();
+});
+
+describe.each([1, 3])("on %d nodes, runs that grow after their start", (count) => {
+  /** Starts all runs while the heap has room, and then lets each download a document. */
+  async function startDownloads(nodes: Nodes) {
+    const downloads = deferred();
+    const calls: string[] = [];
+    const workflow = defineWorkflow({ name: "download", version: 1 }, async (ctx) => {
+      const text = await ctx.step("download", async ({ attempt }) => {
+        calls.push(`download ${ctx.workflowId} ${attempt}`);
+        return downloads.promise.then(() => "x".repeat(1000));
+      });
+      ctx.logger.info({}, "downloaded");
+      await ctx.step("call", ({ attempt }) => {
+        calls.push(`call ${ctx.workflowId} ${attempt}`);
+        return nodes.service.promise;
+      });
+      return text.length;
+    });
+    await nodes.cluster.open();
+    nodes.registerWorkflow(workflow);
+    nodes.runBytes = 0;
+    for (const workflowId of IDS) await nodes.startWorkflow(workflow, undefined, { workflowId });
+    await nodes.sleep("1s");
+    nodes.runBytes = RUN_BYTES;
+    downloads.resolve();
+    await nodes.sleep("30s");
+    return calls;
+  }
+
+  test("wait between two steps while memory is short, and repeat nothing", async () => {
+    await using nodes = new Nodes(count);
+    const calls = await startDownloads(nodes);
+    expect(nodes.cached).toBeLessThanOrEqual(ALLOWED + 1);
+    expect(nodes.warnings).toMatchObject([{ fields: { workflowName: "download" } }]);
+    const { runs } = await nodes.listRuns();
+    expect(runs.filter(({ waitingFor }) => waitingFor === "memory").length).toBeGreaterThan(30);
+    await nodes.finish();
+    const expected = ["call", "download"].flatMap((step) => IDS.map((id) => `${step} ${id} 1`));
+    expect(calls.toSorted()).toEqual(expected);
+    expect(nodes.lines.filter(({ message }) => message === "downloaded")).toHaveLength(IDS.length);
+  });
+
+  test("can be cancelled while they wait, and survive the death of their leader", async () => {
+    await using nodes = new Nodes(count);
+    const calls = await startDownloads(nodes);
+    const waiting = IDS.filter((id) => !calls.includes(`call ${id} 1`));
+    const cancelled = waiting.at(-1) as string;
+    await nodes.getRun(cancelled).cancel();
+    await nodes.restart(await nodes.leader());
+    await nodes.finish(IDS.filter((id) => id !== cancelled));
+    await expect(nodes.getRun(cancelled).waitForCompletion()).rejects.toThrow("cancelled");
+    expect(calls.filter((call) => call.includes(cancelled))).toEqual([`download ${cancelled} 1`]);
+    expect(calls.filter((call) => call.startsWith("download"))).toHaveLength(IDS.length);
+  });
+
+  test("do not wait while the heap has room", async () => {
+    await using nodes = new Nodes(count, { heapRuns: 200 });
+    expect(await startDownloads(nodes)).toHaveLength(2 * IDS.length);
+    expect(nodes.warnings).toEqual([]);
+  });
+});
+
+test("a long run is replayed only a few times while an import keeps memory short", async () => {
+  await using nodes = new Nodes(1);
+  let executions = 0;
+  const long = defineWorkflow({ name: "long", version: 1 }, async (ctx) => {
+    executions += 1;
+    for (const at of range(500)) await ctx.step("count", () => at);
+  });
+  await nodes.startImport([long]);
+  await nodes.runWorkflow(long);
+  expect(executions).toBeLessThan(12);
 });
