@@ -3,7 +3,7 @@
  * to all of them. It also notifies the listener.
  */
 
-import type { ActiveRun, Effect, RunEndedEffect } from "../../machine/effects.ts";
+import type { ActiveRun, Effect, RunEndedEffect, RunStartedEffect } from "../../machine/effects.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";
 import type { Command, ForkOrigin } from "../../model/commands/command.ts";
 import { isGivenUp } from "../../model/failure.ts";
@@ -77,7 +77,7 @@ export class AppliedEffects {
     const { run } = effect;
     switch (effect.type) {
       case "runStarted":
-        this.#started(run, effect.event);
+        this.#started(effect);
         return;
       case "historyAppended":
         this.#appended(run, effect.event);
@@ -113,7 +113,8 @@ export class AppliedEffects {
     }
   }
 
-  #started(run: ActiveRun, event: RunEvent): void {
+  #started(effect: RunStartedEffect): void {
+    const { run, event } = effect;
     if (isRecordedAsSuspended(run)) {
       // A run that starts suspended waits in a queue. It gets no slot until it is admitted, so that long queues need little memory.
       this.#listener.runStarted(run);
@@ -125,7 +126,7 @@ export class AppliedEffects {
       forkedFrom === undefined ? new RunProgress() : RunProgress.forked(firstOwn(forkedFrom));
     const slot = this.#slots.add(run, progress);
     // A fork already has a history, so it is hydrated like an existing run.
-    const executor = forkedFrom === undefined ? this.#cachedRuns.start(slot, event) : null;
+    const executor = forkedFrom === undefined ? this.#cachedRuns.start(slot, effect) : null;
     if (executor !== null) executor.append(event);
     else if (this.#assigned === null && this.#cachedRuns.definitionOf(slot) === undefined) {
       // In a cluster another node may have the definition, and the leader warns if none has.

@@ -14,7 +14,7 @@
  * was recorded. The guard suspects runs of having crashed or hung the process, and those are blocked instead of executed.
  */
 import { WorkflowStuckError } from "../../errors/index.ts";
-import type { ActiveRun } from "../../machine/effects.ts";
+import type { ActiveRun, RunStartedEffect } from "../../machine/effects.ts";
 import { encodeCommand } from "../../model/commands/command.ts";
 import { isPublished } from "../../model/commands/published.ts";
 import type { RunEvent } from "../../model/history-event.ts";
@@ -148,16 +148,19 @@ export class CachedRuns {
    * suspects the run or is recovering from crashes: the start may be an entry that is applied again, whose first turn crashed the node, so
    * the run must go through the precautions of `hydrate`. And it returns null if the run has to wait for memory.
    */
-  start(slot: RunSlot, start: RunEvent): RunExecutor | null {
-    weighInput(slot, start);
+  start(slot: RunSlot, { event, isContinuation }: RunStartedEffect): RunExecutor | null {
+    const { guard, dispatcher, slots } = this.#options;
+    weighInput(slot, event);
+    const parent = event.command.type === "RunStart" ? event.command.parent : undefined;
+    if (parent !== undefined) slot.depth = (slots.get(parent)?.depth ?? 0) + 1;
     const registered = this.definitionOf(slot);
-    const { guard, dispatcher } = this.#options;
     if (registered === undefined || guard.suspicionOf(slot.run) !== null) return null;
     if (guard.isRecovering) {
       this.#recovery ??= this.#crashLoopRecovery();
       return null;
     }
-    if (this.#eviction.isShortOfMemory || this.#woken.hasNewRunsOf(slot.run.workflowName)) {
+    if (isContinuation) this.#woken.continued(slot);
+    else if (this.#eviction.isShortOfMemory || this.#woken.hasNewRunsLike(slot)) {
       this.#waitForHeap(slot);
       return null;
     }
@@ -339,12 +342,13 @@ export class CachedRuns {
   }
 
   /**
-   * True if a run has doubled in size since it was loaded, memory is short, and the event ends all that the run had in flight. This is the
-   * only moment to evict it: its next step would keep it in memory. Doubling bounds the cost of its replays by twice that of its history.
+   * True if a run has doubled in size since it was loaded, its own workflow makes memory short, and the event ends all that the run had in
+   * flight. This is the only moment to evict it: its next step would keep it in memory. Doubling bounds the cost of its replays by twice
+   * that of its history.
    */
   #mustWaitAfterGrowth(slot: RunSlot, { command }: RunEvent): boolean {
     if (slot.bytes < 2 * slot.enteredBytes || slot.tasks.size > 0) return false;
-    if (command.type === "Update" || !this.#eviction.isShortOfMemory) return false;
+    if (command.type === "Update" || !this.#eviction.isShortBecauseOf(slot)) return false;
     const { log, runs } = this.#options;
     const isExempt = (_: RunSlot, { key }: Operation): boolean =>
       "key" in command && command.key === key;
@@ -661,6 +665,7 @@ export class RunSlots {
   /** Creates the slot of an active run. By default, it is assumed that an earlier leader may have started any of its pending steps. */
   add(run: ActiveRun, progress: RunProgress = RunProgress.existing(run, run.lastSeq)): RunSlot {
     const slot = new RunSlot(run, progress);
+    if (run.is("hasParent")) slot.depth = 1;
     this.#byWorkflowId.set(run.workflowId, slot);
     return slot;
   }

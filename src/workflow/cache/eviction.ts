@@ -70,6 +70,8 @@ export class Eviction {
   readonly #cached = new ChurnSet<RunSlot>();
   readonly #sweepMs: number;
   #bytes = 0;
+  /** The part of `#bytes` that each workflow's runs take. */
+  readonly #bytesByWorkflow = new Map<string, number>();
   /** The sum of `RunSlot.loadingBytes`. */
   #loadingBytes = 0;
   #sweeps = 0;
@@ -95,7 +97,7 @@ export class Eviction {
   }
 
   /**
-   * True while a limit is exceeded and the heap is short. Only then do new and grown runs wait: at the limits alone, programs that have more runs at
+   * True while a limit is exceeded and the heap is short. Only then do new runs wait: at the limits alone, programs that have more runs at
    * work on a large heap would time out or hang.
    */
   get isShortOfMemory(): boolean {
@@ -103,6 +105,12 @@ export class Eviction {
     if (heap === undefined || !this.isFull) return false;
     const expectedBytes = heap.usedBytes() + this.#loadingBytes * HEAP_BYTES_PER_HISTORY_BYTE;
     return expectedBytes > heap.bytesMax() * HEAP_SHARE_MAX[isLeader() ? "leader" : "follower"];
+  }
+
+  /** True while memory is short, and the runs of this run's workflow alone exceed `maxResidentBytes`. */
+  isShortBecauseOf({ run }: RunSlot): boolean {
+    const bytes = this.#bytesByWorkflow.get(run.workflowName) ?? 0;
+    return bytes > this.#options.maxResidentBytes && this.isShortOfMemory;
   }
 
   /** Returns how much of the cache a run takes, in millionths: by count or by bytes, whichever is more. */
@@ -135,7 +143,7 @@ export class Eviction {
   grew(slot: RunSlot): void {
     const { cachedBytes, bytes } = slot;
     if (cachedBytes === null || cachedBytes === bytes) return;
-    this.#bytes += bytes - cachedBytes;
+    this.#addBytes(slot, bytes - cachedBytes);
     slot.cachedBytes = bytes;
     this.#setLoading(slot, slot.loadingBytes + bytes - cachedBytes);
     if (this.#bytes > this.#options.maxResidentBytes) this.#armTrim();
@@ -143,9 +151,14 @@ export class Eviction {
 
   left(slot: RunSlot): void {
     this.#cached.delete(slot);
-    this.#bytes -= slot.cachedBytes ?? 0;
+    this.#addBytes(slot, -(slot.cachedBytes ?? 0));
     slot.cachedBytes = null;
     this.#setLoading(slot, 0);
+  }
+
+  #addBytes({ run: { workflowName } }: RunSlot, bytes: number): void {
+    this.#bytes += bytes;
+    this.#bytesByWorkflow.set(workflowName, (this.#bytesByWorkflow.get(workflowName) ?? 0) + bytes);
   }
 
   #setLoading(slot: RunSlot, bytes: number): void {

@@ -4,7 +4,8 @@
  * that a caller or a worker needs skips this queue. New and grown runs come here only while memory is short, and wait only as long as it is.
  *
  * Runs wait in lanes, which are served round-robin. No lane is shared by two workflows, so that a burst of one does not delay the others.
- * Closing runs have lanes of their own, because their workflow ids accept no message until their last handlers are through.
+ * Closing runs have lanes of their own, because their workflow ids accept no message until their last handlers are through. New children
+ * do not share a lane with their parents' generation, whose steps may be waiting for something that those parents hold, such as a lock.
  *
  * A run with a step in flight cannot be evicted, and that step may wait for a run in this queue. Three rules prevent a deadlock:
  * - While the cache is full, the leader checks four times a second which runs the running steps wait for, and loads one for each step.
@@ -26,7 +27,7 @@ export type WakeReason = "backlog" | "step" | "event" | "start" | "growth";
 
 /** Maximum number of runs that are replaying at a time. */
 const REPLAYS_MAX = 64;
-/** The lanes together may exceed the cache's limits by this much, in millionths: 10%. */
+/** The lanes that share a reserve may exceed the cache's limits by this much, in millionths: 10%. */
 const RESERVE_PPM = 100_000;
 const CHECK_INTERVAL_MS = 250;
 const STALL_CHECKS = 20;
@@ -75,17 +76,20 @@ class Lane {
   }
 }
 
-function laneKey(reason: WakeReason, workflowName: string, isClosing: boolean): string {
-  return `${reason} ${isClosing} ${workflowName}`;
+function laneKey({ run, depth }: RunSlot, reason: WakeReason): string {
+  const isClosing = reason !== "backlog" && run.is("closing");
+  return `${reason} ${reason === "start" ? depth : isClosing} ${run.workflowName}`;
 }
 
 /** Decides which woken run is hydrated next, and when. */
 export class WakeQueue {
   readonly #options: WakeQueueOptions;
-  /** One lane for each pair of a `WakeReason` and a workflow name, and another for its closing runs. */
+  /** By `laneKey`. */
   readonly #lanes = new Map<string, Lane>();
   /** The lanes that have waiting runs, in round-robin order: a lane that is served moves to the end. */
   readonly #turns = new Set<Lane>();
+  /** How many lanes in `#turns` wait for the heap. They have a reserve of their own, so that an import takes none from woken runs. */
+  #heapTurns = 0;
   readonly #inReserve = new Map<RunSlot, { readonly lane: Lane; readonly sharePpm: number }>();
   #replays = 0;
   #checks = 0;
@@ -99,19 +103,30 @@ export class WakeQueue {
   add(slot: RunSlot, reason: WakeReason): void {
     if (reason === "event" && slot.isWoken) return;
     slot.isWoken ||= reason === "event";
-    const isClosing = reason !== "backlog" && slot.run.is("closing");
-    const key = laneKey(reason, slot.run.workflowName, isClosing);
-    const lane = this.#lanes.get(key) ?? new Lane(reason);
-    this.#lanes.set(key, lane);
+    const lane = this.#laneOf(slot, reason);
+    if (lane.waitsForHeap && !this.#turns.has(lane)) this.#heapTurns += 1;
     this.#turns.add(lane);
     lane.waiting.add(slot.run);
   }
 
-  /** True if new runs of this workflow are waiting, which a newer one must not overtake. */
-  hasNewRunsOf(workflowName: string): boolean {
-    if (this.#turns.size === 0) return false;
-    const lane = this.#lanes.get(laneKey("start", workflowName, false));
-    return lane !== undefined && this.#turns.has(lane);
+  /** True if runs are waiting in the lane of this new run, which must not overtake them. */
+  hasNewRunsLike(slot: RunSlot): boolean {
+    return this.#turns.size > 0 && this.#turns.has(this.#laneOf(slot, "start"));
+  }
+
+  /**
+   * Called for a run that continues another. It does not wait, because its work has begun. It counts towards the reserve, so that the end
+   * of its predecessor does not make room for one more new run each time.
+   */
+  continued(slot: RunSlot): void {
+    if (this.#options.cache.isShortOfMemory) this.#useReserve(slot, this.#laneOf(slot, "start"));
+  }
+
+  #laneOf(slot: RunSlot, reason: WakeReason): Lane {
+    const key = laneKey(slot, reason);
+    const lane = this.#lanes.get(key) ?? new Lane(reason);
+    this.#lanes.set(key, lane);
+    return lane;
   }
 
   /** Empties all lanes, or only the `backlog` ones, which a new leader fills again in order. */
@@ -136,8 +151,10 @@ export class WakeQueue {
       const slot = this.#firstOf(lane);
       if (slot !== undefined && !this.#hasRoom(lane)) continue;
       this.#turns.delete(lane);
-      if (slot === undefined) lane.extendedPpm = 0;
-      else {
+      if (slot === undefined) {
+        lane.extendedPpm = 0;
+        if (lane.waitsForHeap) this.#heapTurns -= 1;
+      } else {
         this.#turns.add(lane);
         this.#take(lane, slot);
         this.#hydrate(slot, lane);
@@ -165,7 +182,8 @@ export class WakeQueue {
     const { usedPpm, extendedPpm, replayBytes, reason } = lane;
     if (this.#replays >= REPLAYS_MAX || replayBytes > this.#options.replayBytesMax) return false;
     if (reason === "backlog" && this.#options.isDraining()) return false;
-    const reservePpm = Math.max(RESERVE_PPM / this.#turns.size, extendedPpm);
+    const sharers = lane.waitsForHeap ? this.#heapTurns : this.#turns.size - this.#heapTurns;
+    const reservePpm = Math.max(RESERVE_PPM / sharers, extendedPpm);
     return usedPpm < reservePpm || !this.#isFullFor(lane);
   }
 
@@ -174,15 +192,17 @@ export class WakeQueue {
     return waitsForHeap ? cache.isShortOfMemory : cache.isFull;
   }
 
+  #useReserve(slot: RunSlot, lane: Lane): void {
+    if (this.#inReserve.has(slot)) return;
+    const sharePpm = this.#options.cache.sharePpmOf(slot);
+    this.#inReserve.set(slot, { lane, sharePpm });
+    lane.usedPpm += sharePpm;
+  }
+
   #hydrate(slot: RunSlot, lane: Lane): void {
-    const { cache, hydrate } = this.#options;
     lane.hasMoved = true;
-    if (this.#isFullFor(lane) && !this.#inReserve.has(slot)) {
-      const sharePpm = cache.sharePpmOf(slot);
-      this.#inReserve.set(slot, { lane, sharePpm });
-      lane.usedPpm += sharePpm;
-    }
-    hydrate(slot);
+    if (this.#isFullFor(lane)) this.#useReserve(slot, lane);
+    this.#options.hydrate(slot);
     // A run that needs no replay was blocked at once. A blocked run is never evicted, so its part of the reserve is freed, here and below.
     // Otherwise its lane would lose that part permanently.
     if (slot.isSettled()) return this.left(slot);

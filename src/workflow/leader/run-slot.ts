@@ -37,6 +37,8 @@ export class RunSlot {
   isWoken = false;
   /** True if the run found memory short when it started or grew, and has not been executed since, as far as this node knows. */
   waitsForHeap = false;
+  /** Number of the run's ancestors. It is not stored, so it is at most 1 in a slot that was created after the run's start. */
+  depth = 0;
   /** On the leader: the linked list of the steps that kept waiting for a worker when the run was evicted (backlog.ts). */
   evictedSteps: EvictedStep | null = null;
   /** Number of the run's step functions still running here, even if aborted. They use its executor, so the run is not evicted until 0. */

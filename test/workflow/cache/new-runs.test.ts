@@ -217,7 +217,107 @@ test("the objects of an input count towards maxResidentBytes, also after a resta
   await nodes.finish();
 });
 
+describe.each([1, 3])("on %d nodes, the holder of a lock finishes while others wait", (count) => {
+  function newLock() {
+    let released = Promise.resolve();
+    const releases = new Map<string, () => void>();
+    return {
+      async acquire(id: string) {
+        const [before, mine] = [released, deferred()];
+        released = mine.promise;
+        releases.set(id, () => mine.resolve());
+        await before;
+      },
+      release: (id: string) => releases.get(id)?.(),
+    };
+  }
+
+  /** Returns a workflow whose runs hold one lock while they do `work`. Runs of the level "file" take no lock. */
+  function syncing(nodes: Nodes, work: "child" | "continuation") {
+    const lock = newLock();
+    const sync = defineWorkflow({ name: "sync", version: 1 }, async (ctx, level: string) => {
+      if (level === "disk") await Promise.all(IDS.map(() => ctx.runChild("sync", "folder")));
+      if (level === "disk" || level === "file") return;
+      if (level === "folder") {
+        await ctx.step("acquire", () => lock.acquire(ctx.workflowId));
+        await ctx.step("list", () => nodes.service.promise);
+        await (work === "child" ? ctx.runChild("sync", "file") : ctx.continueAsNew("next page"));
+      }
+      await ctx.step("release", () => lock.release(ctx.workflowId));
+    });
+    nodes.registerWorkflow(sync);
+  }
+
+  test.each([
+    { work: "child", level: "folder", ids: IDS },
+    { work: "child", level: "disk", ids: ["disk"] },
+    { work: "continuation", level: "folder", ids: IDS },
+  ] as const)("with a $work, below runs of the level $level", async ({ work, level, ids }) => {
+    await using nodes = new Nodes(count);
+    await nodes.cluster.open();
+    syncing(nodes, work);
+    for (const workflowId of ids) await nodes.startWorkflow("sync", level, { workflowId });
+    await nodes.sleep("1s");
+    expect(nodes.warnings).toHaveLength(1);
+    nodes.service.resolve();
+    await nodes.sleep("30s");
+    expect(await nodes.countRuns({ status: "running" })).toBe(0);
+  });
+});
+
+test("runs that continue as new do not make room for further runs of their import", async () => {
+  await using nodes = new Nodes(1);
+  const pages = defineWorkflow({ name: "pages", version: 1 }, async (ctx, page: number) => {
+    if (page > 0) return ctx.step("call", () => nodes.service.promise);
+    return ctx.continueAsNew(1);
+  });
+  await nodes.cluster.open();
+  nodes.registerWorkflow(pages);
+  for (const workflowId of IDS) await nodes.startWorkflow(pages, 0, { workflowId });
+  await nodes.sleep("30s");
+  expect(nodes.cached).toBeLessThanOrEqual(ALLOWED + 1);
+  await nodes.finish();
+});
+
+test("woken runs keep the whole tenth beyond the limit while new runs wait", async () => {
+  await using nodes = new Nodes(1, { maxResidentRuns: 40 });
+  let calls = 0;
+  const reminder = defineWorkflow({ name: "reminder", version: 1 }, async (ctx) => {
+    await ctx.sleep("1m");
+    await ctx.step("send", () => {
+      calls += 1;
+      return nodes.service.promise;
+    });
+  });
+  await nodes.startImport([reminder]);
+  for (const _ of range(10)) await nodes.startWorkflow(reminder);
+  await nodes.sleep("62s");
+  expect(calls).toBe(4);
+  await nodes.finish();
+});
+
+test("the runs of a healthy workflow do not wait between their steps for an import", async () => {
+  await using nodes = new Nodes(1, { maxResidentRuns: 1000, maxResidentBytes: 100_000 });
+  const charged = deferred();
+  let charges = 0;
+  const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) => {
+    await ctx.step("render", () => "x".repeat(5000));
+    await ctx.step("charge", () => {
+      charges += 1;
+      return charged.promise;
+    });
+  });
+  await nodes.startImport([order], "x".repeat(10_000));
+  for (const _ of range(10)) await nodes.startWorkflow(order);
+  await nodes.sleep("1s");
+  expect([nodes.warnings.length, charges]).toEqual([1, 10]);
+  charged.resolve();
+  await nodes.finish();
+});
+
 describe.each([1, 3])("on %d nodes, runs that grow after their start", (count) => {
+  const options = { maxResidentRuns: 100, maxResidentBytes: 20_000 };
+
   /** Starts all runs while the heap has room, and then lets each download a document. */
   async function startDownloads(nodes: Nodes) {
     const downloads = deferred();
@@ -246,7 +346,7 @@ describe.each([1, 3])("on %d nodes, runs that grow after their start", (count) =
   }
 
   test("wait between two steps while memory is short, and repeat nothing", async () => {
-    await using nodes = new Nodes(count);
+    await using nodes = new Nodes(count, options);
     const calls = await startDownloads(nodes);
     expect(nodes.cached).toBeLessThanOrEqual(ALLOWED + 1);
     expect(nodes.warnings).toMatchObject([{ fields: { workflowName: "download" } }]);
@@ -259,7 +359,7 @@ describe.each([1, 3])("on %d nodes, runs that grow after their start", (count) =
   });
 
   test("can be cancelled while they wait, and survive the death of their leader", async () => {
-    await using nodes = new Nodes(count);
+    await using nodes = new Nodes(count, options);
     const calls = await startDownloads(nodes);
     const waiting = IDS.filter((id) => !calls.includes(`call ${id} 1`));
     const cancelled = waiting.at(-1) as string;
@@ -272,14 +372,14 @@ describe.each([1, 3])("on %d nodes, runs that grow after their start", (count) =
   });
 
   test("do not wait while the heap has room", async () => {
-    await using nodes = new Nodes(count, { heapRuns: 200 });
+    await using nodes = new Nodes(count, { ...options, heapRuns: 200 });
     expect(await startDownloads(nodes)).toHaveLength(2 * IDS.length);
     expect(nodes.warnings).toEqual([]);
   });
 });
 
 test("a long run is replayed only a few times while an import keeps memory short", async () => {
-  await using nodes = new Nodes(1);
+  await using nodes = new Nodes(1, { maxResidentBytes: 1000 });
   let executions = 0;
   const long = defineWorkflow({ name: "long", version: 1 }, async (ctx) => {
     executions += 1;
