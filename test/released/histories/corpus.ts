@@ -32,9 +32,13 @@ export const RECORDINGS: readonly string[] = readdirSync(FOLDER)
   .map((name) => name.slice(0, -SUFFIX.length))
   .toSorted();
 
+/** The key under which releases list a failed graph's wait for its nodes. That wait has no events, so its key is in no history. */
+const RELEASED_END_WAIT = /(?<=runs |,)end(?=#\d+\/condition#0)/g;
+
 export function programsOf(recording: string): RecordedProgram[] {
   const packed = readFileSync(new URL(recording + SUFFIX, FOLDER));
-  return JSON.parse(brotliDecompressSync(packed).toString()) as RecordedProgram[];
+  const text = brotliDecompressSync(packed).toString();
+  return JSON.parse(text.replaceAll(RELEASED_END_WAIT, "raftwork%3Aend")) as RecordedProgram[];
 }
 
 /** Returns what a replay sees today, or its error. */
