@@ -47,6 +47,10 @@ export class ArchiveReads {
     return events;
   }
 
+  get isWaiting(): boolean {
+    return this.#waiting.size > 0;
+  }
+
   /** Rejects the reads that wait. Idempotent. */
   close(): void {
     this.#isClosed = true;

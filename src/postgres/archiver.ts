@@ -5,7 +5,7 @@
  * Invariant: the copy is durable before its stub is proposed. A crash or a deposed leader leaves at worst a spare row (archive-sweep.ts).
  */
 import { pause } from "../cluster/removal.ts";
-import { MalformedBytesError } from "../errors/index.ts";
+import { DatabaseUnavailableError, MalformedBytesError } from "../errors/index.ts";
 import { archivedRuns, isArchived } from "../machine/archive.ts";
 import { attributesOf } from "../machine/attributes.ts";
 import type { RunView } from "../machine/machine.ts";
@@ -119,6 +119,14 @@ export class Archiver implements Archive {
 
   read(part: PartRef): Promise<Uint8Array> {
     return this.#reads.read(part);
+  }
+
+  lateError(): Error | null {
+    if (!this.#reads.isWaiting) return null;
+    const { database = "" } = this.#parts.log;
+    const reason =
+      "the archive did not return a history within callTimeout. Look for a session that locks the table archived_history";
+    return new DatabaseUnavailableError({ database, reason });
   }
 
   recall({ workflowId, runNumber }: RunName): Promise<void> {

@@ -195,19 +195,29 @@ export class CallContext {
     { isSearch = false }: { readonly isSearch?: boolean } = {},
   ): Promise<T> {
     const { applyLoop, reader } = this.parts;
-    let [isSearching, isOver] = [false, false];
+    let [isReading, isOver] = [false, false];
     const work = async (): Promise<T> => {
       await applyLoop.readable(bounds);
-      isSearching = isSearch;
+      isReading = true;
       return read(reader, () => isOver);
     };
     try {
-      return await this.bounded(bounds, work, () =>
-        isSearching ? new ReadTimeoutError(bounds) : null,
-      );
+      return await this.bounded(bounds, work, () => {
+        if (!isReading) return null;
+        return this.#lateArchive() ?? (isSearch ? new ReadTimeoutError(bounds) : null);
+      });
     } finally {
       isOver = true;
     }
+  }
+
+  /** Like `bounded`, for work that reads histories. If the archive is what keeps it waiting, the error at the timeout says so. */
+  readHistories<T>(bounds: CallBounds, work: () => Promise<T>, late?: () => Error): Promise<T> {
+    return this.bounded(bounds, work, () => this.#lateArchive() ?? late?.() ?? null);
+  }
+
+  #lateArchive(): Error | null {
+    return this.parts.reader.history.archive?.lateError() ?? null;
   }
 
   /** Resolves when everything acknowledged before the call is applied here. @throws {NoQuorumError} */

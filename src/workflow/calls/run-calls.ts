@@ -52,7 +52,7 @@ export function queryRun(
   request: QueryRequest,
   bounds: ReadBounds,
 ): Promise<Uint8Array> {
-  return context.bounded(bounds, () => context.queries.query(target, request, bounds));
+  return context.readHistories(bounds, () => context.queries.query(target, request, bounds));
 }
 
 /** Describes a run from this node's state, and adds why its steps wait, which only the leader knows. */

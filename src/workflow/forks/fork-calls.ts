@@ -14,6 +14,7 @@ import {
   HistoryLimitError,
   InvalidArgumentError,
   PayloadTooLargeError,
+  ReadTimeoutError,
   WorkflowAlreadyStartedError,
   WorkflowNotFoundError,
 } from "../../errors/index.ts";
@@ -114,25 +115,36 @@ export async function forkRun(
   const related = [...forks].filter(
     (other) => above.includes(other.workflowId) || other.above.includes(run.workflowId),
   );
-  const fork = async (): Promise<RunName> => {
+  const left = (): CallBounds => ({
+    ...bounds,
+    timeoutMs: bounds.timeoutMs - (parts.scheduler.now() - from),
+  });
+  let blockedAt: string | undefined;
+  const plan = async () => {
     if (related.length > 0) await Promise.allSettled(related.map(({ done }) => done));
-    let blockedAt: string | undefined;
+    const active = parts.applyLoop.machine.activeRun(workflowId);
+    // The active run may be a blocked fork that this fork can replace. Only a replay on this node shows that.
+    if (active !== undefined && workflowId === target.workflowId)
+      await parts.engine.runStatus.inspect(active);
+    const source = foundRun(parts.applyLoop.machine, target);
+    const relatives = await relativesOf(source, request, parts);
+    if (workflowId === source.workflowId) await checkSuccessor(source, request, parts);
+    else await checkCopy(source, request, parts);
+    const parentWorkflowId = checkHandled(source, request, parts);
+    // The history does not record a block, so remember it for the plan after the termination.
+    if (workflowId === source.workflowId) blockedAt ??= parts.reader.mismatchOf(source)?.key;
+    const choices = { ...request, workflowId, requestId, blockedAt };
+    const prepared = await prepareFork(source, choices, parts);
+    return { source, parentWorkflowId, prepared, command: { ...prepared.command, relatives } };
+  };
+  const late = (): Error => new ReadTimeoutError({ ...bounds, isFork: true });
+  const fork = async (): Promise<RunName> => {
     for (;;) {
-      const active = parts.applyLoop.machine.activeRun(workflowId);
-      // The active run may be a blocked fork that this fork can replace. Only a replay on this node shows that.
-      if (active !== undefined && workflowId === target.workflowId)
-        await parts.engine.runStatus.inspect(active);
-      const source = foundRun(parts.applyLoop.machine, target);
-      const relatives = await relativesOf(source, request, parts);
-      if (workflowId === source.workflowId) await checkSuccessor(source, request, parts);
-      else await checkCopy(source, request, parts);
-      const parentWorkflowId = checkHandled(source, request, parts);
-      // The history does not record a block, so remember it for the plan after the termination.
-      if (workflowId === source.workflowId) blockedAt ??= parts.reader.mismatchOf(source)?.key;
-      const choices = { ...request, workflowId, requestId, blockedAt };
-      const prepared = await prepareFork(source, choices, parts);
-      const command = { ...prepared.command, relatives };
-      const timeoutMs = bounds.timeoutMs - (parts.scheduler.now() - from);
+      const { source, parentWorkflowId, prepared, command } = await context.readHistories(
+        left(),
+        plan,
+        late,
+      );
       const newest = parts.applyLoop.machine.findRun(workflowId);
       if (workflowId === source.workflowId && newest && asReplaced(newest, parts) !== newest) {
         // A blocked fork is terminated only once its replacement has a valid plan. Its end records which attempts were in flight, which the
@@ -140,11 +152,14 @@ export async function forkRun(
         const reason = "it was blocked, and the next fork replaces it";
         const call = { workflowId, runNumber: newest.runNumber, reason, isReplaced: true };
         // The caller's request id belongs to the fork, so the termination gets its own.
-        const left = { ...bounds, timeoutMs, requestId: undefined };
-        await controlRun(context, { type: "Terminate", ...call }, left);
+        await controlRun(
+          context,
+          { type: "Terminate", ...call },
+          { ...left(), requestId: undefined },
+        );
         continue;
       }
-      const forked = await proposeFork(context, { ...prepared, command }, { ...bounds, timeoutMs });
+      const forked = await proposeFork(context, { ...prepared, command }, left());
       // Run number 0 means that a related run has changed since the plan. The call's timeout bounds these retries.
       if (forked.runNumber === 0) continue;
       logRepeats(prepared, parts.logger, parentWorkflowId);
