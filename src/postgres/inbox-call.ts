@@ -1,4 +1,4 @@
-/** Turns one row of the inbox into a start or a signal. */
+/** Turns one row of the inbox into a start, a signal or a cancel. */
 import * as v from "valibot";
 import { type SignalInput, signalRequest } from "../api/message-requests.ts";
 import { describeValue } from "../api/options.ts";
@@ -19,7 +19,7 @@ import {
   namedSignal,
   startEntries,
 } from "../http/start-body.ts";
-import { assertWellFormed, nameProblem } from "../model/base/names.ts";
+import { assertWellFormed, CANCEL_NAME, nameProblem } from "../model/base/names.ts";
 import { parseJson } from "../util/json-text.ts";
 import { activeTracing } from "../workflow/execution/tracing.ts";
 import type { WorkflowGroup } from "../workflow/group.ts";
@@ -37,6 +37,11 @@ const signalRow = v.strictObject({
   ...requestEntries,
 });
 
+const cancelRow = v.strictObject({
+  workflowId: v.optional(v.string()),
+  cancel: v.strictObject({ reason: v.optional(v.string(), "") }),
+});
+
 /** Limits the validation of a row. */
 const BOUNDS: CallBounds = { timeoutMs: 10_000, abortSignal: undefined };
 
@@ -46,7 +51,8 @@ const CALL_MS = 2000;
 /** The call that a row asks for. */
 export type InboxCall =
   | InboxStart
-  | { readonly type: "signal"; readonly workflowId: string; readonly signal: SignalInput };
+  | { readonly type: "signal"; readonly workflowId: string; readonly signal: SignalInput }
+  | { readonly type: "cancel"; readonly workflowId: string; readonly reason: string };
 
 interface InboxStart extends Omit<DecodedStart, "update"> {
   readonly type: "start";
@@ -69,6 +75,11 @@ export function decodeRow(column: string | null, text: string): InboxCall {
   if (parsed.type !== "value") throw new InvalidArgumentError({ field, ...parsed });
   const keys = dropNulls(parsed.value);
   dropNulls(keys["signal"]);
+  if (keys["workflow"] === CANCEL_NAME) {
+    const { workflow: _, input: cancel, ...rest } = keys;
+    return decodeCancel(column, { ...rest, cancel });
+  }
+  if ("cancel" in keys) return decodeCancel(column, keys);
   if ("signal" in keys && !("workflow" in keys)) {
     const { signal, values, workflowId } = checked(signalRow, parsed.value, field);
     const target = workflowIdOf(column, workflowId) as string;
@@ -87,6 +98,15 @@ export function decodeRow(column: string | null, text: string): InboxCall {
     options: startOptions(options, null),
     trace,
   };
+}
+
+function decodeCancel(column: string | null, body: Record<string, unknown>): InboxCall {
+  dropNulls(body["cancel"]);
+  const { workflowId, cancel } = checked(cancelRow, body, "the body");
+  const target = workflowIdOf(column, workflowId) as string;
+  assertWellFormed(target, "workflow_id");
+  if (cancel.reason !== "") assertWellFormed(cancel.reason, "cancel.reason in the body");
+  return { type: "cancel", workflowId: target, reason: cancel.reason };
 }
 
 /** SQL, and the JSON of many languages, write null for an option that is not set. */
@@ -124,6 +144,8 @@ export async function makeCall(
     term: leader.term,
   };
   const late = (): Error => new CallTimeoutError({ peer: nodeId, method: "validate", timeoutMs });
+  if (call.type === "cancel")
+    return calls.cancel({ workflowId: call.workflowId, runNumber: null }, call.reason, bounds);
   if (call.type === "signal") {
     const run = applyLoop.machine.activeRun(call.workflowId);
     const workflow = run && { name: run.workflowName, version: run.workflowVersion };
@@ -145,7 +167,7 @@ export function isDelivered(
   const workflowId = call?.workflowId ?? row.workflowId ?? row.requestId;
   if (nameProblem(workflowId) !== null) return false;
   const requestId = requestIdOf(row);
-  return (["RunStart", "Signal"] as const).some((type) => {
+  return (["RunStart", "Signal", "Cancel"] as const).some((type) => {
     const result = group.callContext.parts.applyLoop.machine.requestResult({
       type,
       workflowId,

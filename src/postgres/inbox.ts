@@ -1,6 +1,6 @@
 /**
- * `inbox`: starts and signals as rows in the caller's transaction. Each call is one statement with one text parameter, and reads nothing,
- * so it works through any library and needs only the privilege to insert.
+ * `inbox`: starts, signals and cancels as rows in the caller's transaction. Each call is one statement with one text parameter, and reads
+ * nothing, so it works through any library and needs only the privilege to insert.
  */
 import { randomUUID } from "node:crypto";
 import { type BulkStart, checkedItem, checkedStarts } from "../api/bulk-start.ts";
@@ -27,12 +27,13 @@ import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
 import type { ExactValue } from "../http/answers.ts";
 import { exactOf } from "../http/values.ts";
 import { PAYLOAD_BYTES_MAX } from "../model/base/limits.ts";
-import { assertWellFormed } from "../model/base/names.ts";
+import { assertWellFormed, CANCEL_NAME } from "../model/base/names.ts";
 import { encodeChecked } from "../model/values/payload-codec.ts";
 import { type ByteSize, bytesOf } from "../util/byte-text.ts";
 import { silentLogger } from "../util/logger.ts";
 import { isThenable } from "../util/thenable.ts";
 import { activeTracing } from "../workflow/execution/tracing.ts";
+import { inCallOrder } from "./call-order.ts";
 import { checkKeys } from "./postgres-log.ts";
 import { checkSchema, quoted } from "./schema.ts";
 
@@ -59,7 +60,7 @@ export interface InboxStart {
 
 type OptionsOf<W extends AnyWorkflow> = StartOptions & SignalOfStart<SignalsOf<W>>;
 
-/** Inserts starts and signals, which take effect once after the transaction has committed. Errors of the database pass through unchanged. */
+/** Inserts starts, signals and cancels, which take effect once after the transaction has committed. Errors of the database pass through unchanged. */
 export interface Inbox {
   /**
    * Inserts a start. With a definition, the input is validated first; with a name, only at its delivery.
@@ -82,6 +83,12 @@ export interface Inbox {
     workflowId: string,
     ...signal: [name: string, payload?: unknown, options?: SignalOptions]
   ): Promise<void>;
+  /** Inserts a cancel for the run that has the workflow id at its delivery. It is refused if there is no run, and does nothing if that has ended. */
+  cancel(
+    tx: InboxTransaction,
+    workflowId: string,
+    options?: { reason?: string | undefined },
+  ): Promise<void>;
 }
 
 interface Settings {
@@ -94,6 +101,9 @@ interface Settings {
 interface Row extends InboxStart {
   readonly body: string;
 }
+
+/** A promise only if a schema is asynchronous. */
+type Eventually<T> = T | Promise<T>;
 
 /** Limit on the bodies of one call. A string cannot be much longer. */
 const STATEMENT_BYTES_MAX = 256 * 1024 * 1024;
@@ -124,31 +134,45 @@ export function inbox(options?: InboxOptions): Inbox {
   const schema = checkSchema("inbox.schema", given.schema);
   const interceptors = checkInterceptors("inbox.interceptors", given.interceptors);
   const settings = { schema, interceptors, limitBytes };
+  const insert = async (tx: InboxTransaction, rows: () => Eventually<Row[]>): Promise<Row[]> =>
+    inCallOrder(tx, rows, inserter(tx, schema));
   return {
     startWorkflow: async (tx, workflow, ...[input, start]: unknown[]) => {
-      const insert = inserter(tx, schema);
-      const row = await startRow(workflow, input, start as StartInput, settings);
-      await insert([row]);
-      return { workflowId: row.workflowId };
+      const [row] = await insert(tx, () =>
+        once(startRow(workflow, input, start as StartInput, settings), (one) => [one]),
+      );
+      return { workflowId: (row as Row).workflowId };
     },
     startWorkflows: async (tx, workflow, starts) => {
-      const insert = inserter(tx, schema);
-      const rows = await startRows(workflow, starts, settings);
-      if (rows.length > 0) await insert(rows);
+      const rows = await insert(tx, () => startRows(workflow, starts, settings));
       return rows.map(({ workflowId }) => ({ workflowId }));
     },
     signal: async (tx, workflowId, ...[name, payload, more]) => {
-      const insert = inserter(tx, schema);
-      assertWellFormed(workflowId, "signal: workflowId");
-      const { signalId } = optionsObject("signal", more, { known: ["signalId"] });
-      const checks = { call: "signal", workflowName: "", definition: undefined, limitBytes };
-      const request = await signalRequest({ name, payload, signalId }, checks);
-      const [values, sent] = inOneForm([request.payload]);
-      await insert([
-        { workflowId, body: JSON.stringify({ signal: { name, payload: sent, signalId }, values }) },
-      ]);
+      await insert(tx, () => {
+        assertWellFormed(workflowId, "signal: workflowId");
+        const { signalId } = optionsObject("signal", more, { known: ["signalId"] });
+        const checks = { call: "signal", workflowName: "", definition: undefined, limitBytes };
+        return once(signalRequest({ name, payload, signalId }, checks), (request) => {
+          const [values, sent] = inOneForm([request.payload]);
+          const body = JSON.stringify({ signal: { name, payload: sent, signalId }, values });
+          return [{ workflowId, body }];
+        });
+      });
+    },
+    cancel: async (tx, workflowId, more) => {
+      await insert(tx, () => {
+        assertWellFormed(workflowId, "cancel: workflowId");
+        const { reason = "" } = optionsObject("cancel", more, { known: ["reason"] });
+        if (reason !== "") assertWellFormed(reason, "cancel.reason");
+        return [{ workflowId, body: JSON.stringify({ workflow: CANCEL_NAME, input: { reason } }) }];
+      });
     },
   };
+}
+
+/** Calls `use` before it returns, unless the value is a promise. */
+function once<T, R>(value: Eventually<T>, use: (value: T) => Eventually<R>): Eventually<R> {
+  return value instanceof Promise ? value.then(use) : use(value);
 }
 
 function inserter(tx: InboxTransaction, schema: string): (rows: readonly Row[]) => Promise<void> {
@@ -162,6 +186,7 @@ function inserter(tx: InboxTransaction, schema: string): (rows: readonly Row[]) 
     "::text, chr(10))) with ordinality as given(line, place) order by place",
   ];
   return async (rows) => {
+    if (rows.length === 0) return;
     const lines = rows.map(({ workflowId, body }) => `${workflowId}\t${body}`).join("\n");
     const result: unknown =
       typeof tx === "function"
@@ -176,37 +201,50 @@ function inserter(tx: InboxTransaction, schema: string): (rows: readonly Row[]) 
   };
 }
 
-async function startRows(
+function startRows(
   workflow: AnyWorkflow | string,
-  starts: unknown,
+  given: unknown,
   settings: Settings,
-): Promise<Row[]> {
+): Eventually<Row[]> {
   const field = "startWorkflows: starts";
-  const rows: Row[] = [];
+  const [starts, rows] = [checkedStarts(given), [] as Row[]];
   let actualBytes = 0;
-  for (const [index, start] of checkedStarts(starts).entries()) {
-    try {
-      const { input, ...options } = checkedItem(start);
-      const row = await startRow(workflow, input, options, settings);
-      rows.push(row);
-      actualBytes += Buffer.byteLength(row.body);
-    } catch (error) {
-      throw Object.assign(Object(error) as Error, { index });
-    }
-    if (actualBytes > STATEMENT_BYTES_MAX) {
+  const add = (row: Row): void => {
+    rows.push(row);
+    actualBytes += Buffer.byteLength(row.body);
+    if (actualBytes > STATEMENT_BYTES_MAX)
       throw new PayloadTooLargeError({ field, limitBytes: STATEMENT_BYTES_MAX, actualBytes });
+  };
+  const failed = (error: unknown): never => {
+    throw Object.assign(Object(error) as Error, { index: rows.length });
+  };
+  const nextRow = (): Eventually<Row> => {
+    try {
+      const { input, ...options } = checkedItem(starts[rows.length] as (typeof starts)[number]);
+      return startRow(workflow, input, options, settings);
+    } catch (error) {
+      return failed(error);
     }
-  }
-  return rows;
+  };
+  // An asynchronous schema checks one start at a time, because it may query a service.
+  const addRest = (): Eventually<Row[]> => {
+    while (rows.length < starts.length) {
+      const row = nextRow();
+      if (row instanceof Promise) return row.then(add, failed).then(addRest);
+      add(row);
+    }
+    return rows;
+  };
+  return addRest();
 }
 
 /** Checks a start as a node does. The row gets the values as they were passed, so that a schema transforms them only once. */
-async function startRow(
+function startRow(
   workflow: AnyWorkflow | string,
   input: unknown,
   given: StartInput | undefined,
   { interceptors, limitBytes }: Settings,
-): Promise<Row> {
+): Eventually<Row> {
   const options = startOptions(given, input);
   const isNamed = typeof workflow === "string";
   for (const key of ["callTimeout", "abortSignal", "version"] as const) {
@@ -255,20 +293,12 @@ async function startRow(
     runTimeoutMs: 0,
     retentionMs: null,
   };
-  const { workflowId } = await startRequest(checked, input, {
-    choices,
-    signal:
-      signal &&
-      (await signalRequest(signal, {
-        call: "startWorkflow.signal",
-        workflowName: name,
-        definition,
-        limitBytes,
-      })),
-    payloadBytesMax: limitBytes,
-    uuid: () => (debounce ? "" : randomUUID()),
-  });
-  return { workflowId, body };
+  const checks = { call: "startWorkflow.signal", workflowName: name, definition, limitBytes };
+  const uuid = (): string => (debounce ? "" : randomUUID());
+  const request = once(signal && signalRequest(signal, checks), (valid) =>
+    startRequest(checked, input, { choices, signal: valid, payloadBytesMax: limitBytes, uuid }),
+  );
+  return once(request, ({ workflowId }) => ({ workflowId, body }));
 }
 
 /** Returns payloads as plain JSON if none of them needs the exact form, after the name of the form. */

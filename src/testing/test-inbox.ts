@@ -88,7 +88,11 @@ export class TestInbox {
         );
       } else {
         const run = this.#client.getRun(call.workflowId);
-        await run.signal(call.signal.name, call.signal.payload, { signalId: call.signal.signalId });
+        if (call.type === "cancel") await run.cancel({ reason: call.reason });
+        else
+          await run.signal(call.signal.name, call.signal.payload, {
+            signalId: call.signal.signalId,
+          });
         runs.push(run);
       }
     }

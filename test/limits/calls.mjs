@@ -581,6 +581,9 @@ export const INBOX_CALLS = {
       resultAfter(start(api, "waiter"), (run) => jobs.signal(pool, run.workflowId, "end", payload)),
     { fixture: "PostgreSQL" },
   ),
+  "Inbox.cancel": oneReason(({ pool }, reason) => jobs.cancel(pool, "none", { reason })).map(
+    (row) => ({ ...row, fixture: "PostgreSQL" }),
+  ),
   "Inbox.startWorkflows": [
     {
       limit: "the most bytes",

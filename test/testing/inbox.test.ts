@@ -1,5 +1,6 @@
 // Goal: a call of the inbox inserts only what a node would accept, and an application that makes it can be tested without a database.
-import { expect, test } from "vitest";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { defineWorkflow, signal } from "../../src/index.ts";
 import { inbox } from "../../src/postgres/index.ts";
@@ -61,6 +62,98 @@ test.each([
   { name: "is a builder itself, as in Knex", tx: Object.assign(async () => [], { raw: () => {} }) },
 ])("a transaction that $name is refused", async ({ tx }) => {
   await expect(jobs.startWorkflow(tx, order, 1)).rejects.toMatchObject({ field: "inbox: tx" });
+});
+
+test("a cancel reaches the run of the start before it", async () => {
+  await using runtime = await TestRuntime.open({ workflows: [order] });
+  const rows = await TestInbox.open(runtime);
+  const { workflowId } = await jobs.startWorkflow(rows, order, 3);
+  await jobs.cancel(rows, workflowId, { reason: "ordered twice" });
+  const [run] = await rows.deliver();
+  await expect(run.waitForCompletion()).rejects.toThrow("was cancelled");
+  const events = [];
+  for await (const event of run.history()) events.push(event);
+  expect(JSON.stringify(events)).toContain("ordered twice");
+});
+
+test.each([
+  { args: [""], field: "cancel: workflowId" },
+  { args: ["a", { reason: 7 }], field: "cancel.reason" },
+  { args: ["a", { callTimeout: "1s" }], field: expect.stringContaining("cancel") },
+])("an invalid cancel is refused: $args", async ({ args, field }) => {
+  const tx = { query: async () => expect.unreachable() };
+  await expect(jobs.cancel(tx, ...args)).rejects.toMatchObject({ field });
+});
+
+describe("calls on one transaction", () => {
+  const slowly = z.number().refine(async (price) => (await nextTurn(price)) > 0);
+  const checked = defineWorkflow(
+    { name: "checked", version: 1, input: slowly, signals: { paid: signal(slowly) } },
+    async () => {},
+  );
+  const paid = (payload) => ({ name: "paid", payload });
+  const QUICK = {
+    start: (tx, id) => jobs.startWorkflow(tx, order, 1, { workflowId: id, signal: paid(1) }),
+    starts: (tx, id) =>
+      jobs.startWorkflows(tx, order, [{ input: 1, workflowId: id }, { input: 2 }]),
+    signal: (tx, id) => jobs.signal(tx, id, "paid", 1),
+    cancel: (tx, id) => jobs.cancel(tx, id),
+  };
+  const CALLS = {
+    ...QUICK,
+    slowStart: (tx, id) => jobs.startWorkflow(tx, checked, 1, { workflowId: id, signal: paid(1) }),
+    slowStarts: (tx, id) =>
+      jobs.startWorkflows(tx, checked, [{ input: 1, workflowId: id }, { input: 2 }]),
+    invalid: (tx) => jobs.startWorkflow(tx, order, "one"),
+    invalidSlowly: (tx) => jobs.startWorkflow(tx, checked, -1, { signal: paid(-1) }),
+  };
+  const names = Object.keys(CALLS);
+
+  /** Returns a connection that notes the first workflow id of each statement. */
+  function connection() {
+    const sent = [];
+    return { sent, query: async (_text, [lines]) => sent.push(lines.split("\t")[0]) };
+  }
+
+  test.each(Object.keys(QUICK))("send a %s at once, as a plain query is", async (name) => {
+    const tx = connection();
+    const call = QUICK[name](tx, "a");
+    expect(tx.sent).toEqual(["a"]);
+    await call;
+  });
+
+  test.each([
+    { way: "the transaction", wrap: (tx) => tx },
+    { way: "a new function each", wrap: (tx) => (text, lines) => tx.query(text, [lines]) },
+    {
+      way: "a tag whose statement starts when it is awaited",
+      // oxlint-disable-next-line unicorn/no-thenable -- as in Drizzle, Knex and postgres.js
+      wrap: (tx) => (text, lines) => ({ then: (resolve) => resolve(tx.query(text, [lines])) }),
+    },
+  ])("insert in order, and before any of them rejects, given $way", async ({ wrap }) => {
+    for (const three of names.flatMap((a) => names.flatMap((b) => names.map((c) => [a, b, c])))) {
+      const [tx, rejected] = [connection(), []];
+      const calls = three.map((name, at) => CALLS[name](wrap(tx), `${at}`));
+      for (const [at, call] of calls.entries()) call.catch(() => rejected.push(`${at}`));
+      await Promise.all(calls).catch(() => null);
+      const ids = (isInvalid) =>
+        three.flatMap((name, at) => (name.startsWith("invalid") === isInvalid ? [`${at}`] : []));
+      expect(tx.sent, three.join()).toEqual(ids(false));
+      await Promise.allSettled(calls);
+      expect(rejected, three.join()).toEqual(ids(true));
+    }
+  });
+
+  test.each([
+    { tx: "a transaction", more: {}, order: ["a", "b"] },
+    { tx: "a pool, which unrelated requests share", more: { totalCount: 1 }, order: ["b", "a"] },
+  ])("that are made one after the other on $tx", async ({ more, order: expected }) => {
+    const tx = { ...connection(), ...more };
+    const first = CALLS.slowStart(tx, "a");
+    await Promise.resolve();
+    await Promise.all([first, CALLS.signal(tx, "b")]);
+    expect(tx.sent).toEqual(expected);
+  });
 });
 
 test("no error shows a URL that is passed by mistake", async () => {
