@@ -42,6 +42,7 @@ import { Archiver } from "./archiver.ts";
 import type { Database } from "./database.ts";
 import { Environment } from "./environment.ts";
 import { Heartbeat, type HeartbeatParts, type LiveNode } from "./heartbeat.ts";
+import { InboxTableAdmin } from "./inbox-admin.ts";
 import { InboxDrain } from "./inbox-drain.ts";
 import { InboxTable } from "./inbox-table.ts";
 import { type Dependencies, Job, notify } from "./job.ts";
@@ -90,7 +91,7 @@ export class PostgresHost implements RaftHost {
   readonly link: LeaderLink;
   readonly stepLink: StepLink;
   readonly encryption = null;
-  readonly inbox: InboxTable;
+  readonly inbox: InboxTableAdmin;
   remoteDefinitions: RemoteRegistry | null = null;
   readonly #options: PostgresHostOptions & Pick<Dependencies, "channel">;
   readonly #state: LocalState;
@@ -107,6 +108,7 @@ export class PostgresHost implements RaftHost {
   #environmentCheck: Job | null = null;
   #publisher: Publisher | null = null;
   #watch: DefinitionWatch | null = null;
+  readonly #inboxTable: InboxTable;
   #drain: InboxDrain | null = null;
   #archiver: Archiver | null = null;
   #poll: TimerHandle | null = null;
@@ -124,7 +126,8 @@ export class PostgresHost implements RaftHost {
     this.#options = { ...options, channel: shared.channel };
     this.#state = state;
     this.log = log;
-    this.inbox = new InboxTable(options.database);
+    this.#inboxTable = new InboxTable(options.database);
+    this.inbox = new InboxTableAdmin(this.#inboxTable);
     this.limits = checkLimits(options.limits);
     const labels = options.labels?.slice(0, LABELS_MAX);
     const self = { nodeId, labels, address: direct?.address ?? "", commandLevel: COMMAND_LEVEL };
@@ -299,7 +302,7 @@ export class PostgresHost implements RaftHost {
     this.#drain = new InboxDrain({
       ...this.#options,
       group: parts.group,
-      table: this.inbox,
+      table: this.#inboxTable,
       workflows,
       schemas: new RemoteRegistry(parts),
       onFatal: (error) => this.fail(error),

@@ -9,18 +9,25 @@
  * - A row that fails is looked up in the state, because an earlier leader may have delivered it.
  *
  * Rows with the same *order key*, usually the workflow id, are delivered one after the other. A row whose predecessor is not settled yet
- * is put back to wait, so that a slow or blocked workflow id holds up no other. There is no cursor, because a lower id can commit later,
- * and no notification, because PostgreSQL commits transactions that notify one at a time.
+ * is put back to wait, so that a slow, blocked or locked workflow id holds up no other. There is no cursor, because a lower id can commit
+ * later, and no notification, because PostgreSQL commits transactions that notify one at a time.
  */
 import type { InboxRow } from "../api/inbox.ts";
-import { NonRetryableError, PayloadTooLargeError, RaftworkError } from "../errors/index.ts";
+import {
+  InvalidArgumentError,
+  NonRetryableError,
+  PayloadTooLargeError,
+  RaftworkError,
+} from "../errors/index.ts";
 import { bodyBytesMax } from "../http/values.ts";
 import type { ActiveRun } from "../machine/effects.ts";
 import { LEVELS } from "../model/base/levels.ts";
+import { CANCEL_NAME } from "../model/base/names.ts";
 import { levelOfAll } from "../model/commands/members.ts";
 import { failureOf } from "../model/failure.ts";
 import { redactError } from "../model/redaction.ts";
 import type { TimerHandle } from "../util/scheduler.ts";
+import { BulkSearch } from "./inbox-bulks.ts";
 import {
   type CallingLeader,
   decodeRow,
@@ -28,11 +35,14 @@ import {
   isDelivered,
   makeCall,
 } from "./inbox-call.ts";
+import { PollPace } from "./inbox-pace.ts";
 import {
   ALONE_AFTER,
   asciiJson,
   BATCH_ROWS,
   type InboxTable,
+  type LockedRow,
+  type Poll,
   type Setback,
   type TakenRow,
 } from "./inbox-table.ts";
@@ -43,8 +53,8 @@ const POLLS = [
   { withinMs: 1000, everyMs: 20 },
   { withinMs: 60_000, everyMs: 100 },
 ];
-/** Interval at which the marks are read, in ms. */
-const CHECK_MS = 5000;
+/** Interval at which the marks are read, in ms. If that takes long, as in a huge backlog, it is a multiple of the duration. */
+const [CHECK_MS, CHECK_FACTOR] = [5000, 9];
 /** A ready row of this age shows a backlog, in ms. */
 const BACKLOG_MS = 1000;
 /** Interval of equal warnings, and of the search for rows whose predecessor an application has deleted, in ms. */
@@ -62,6 +72,8 @@ const PASSING = [
   "ERR_HISTORY_LIMIT",
   "ERR_REMOTE_CALL",
 ];
+
+const NO_POLL: Poll = { readMs: 0, hasMore: false };
 
 interface InboxDrainParts extends Dependencies, Omit<CallingLeader, "term"> {
   readonly table: InboxTable;
@@ -150,6 +162,12 @@ class TermDrain {
   readonly #outcomes: { row: TakenRow; setback: Setback | null }[] = [];
   /** Order keys of settled rows, whose next rows may be waiting. */
   readonly #settledKeys = new Set<string | null | undefined>();
+  /** Order keys of the locked rows that statements have met since the last check. Their next rows are not woken meanwhile. */
+  readonly #lockedKeys = new Set<string | null>();
+  readonly #bulks: BulkSearch;
+  readonly #pace: PollPace;
+  /** True if the last batch has left ready rows. */
+  #hasBacklog = false;
   #recording: Promise<boolean> | null = null;
   #hasWaiting = false;
   /** The workflows for which rows were last made ready. */
@@ -166,6 +184,8 @@ class TermDrain {
 
   constructor(parts: InboxDrainParts & CallingLeader) {
     this.#parts = parts;
+    this.#bulks = new BulkSearch(parts);
+    this.#pace = new PollPace(parts);
     this.#passedAt = parts.scheduler.now();
   }
 
@@ -190,7 +210,7 @@ class TermDrain {
   }
 
   async pass(): Promise<void> {
-    const { table, group, scheduler } = this.#parts;
+    const { group, scheduler } = this.#parts;
     if (this.needsFirstCheck || scheduler.now() >= this.#checkedUntil) {
       const workflows = group.callContext.parts.registry.published();
       const mayDeliver = await this.#check();
@@ -198,21 +218,11 @@ class TermDrain {
       if (!mayDeliver) return;
     }
     await this.settle();
-    const busy = new Set<unknown>(this.#taken.values());
-    if (this.#hasWaiting) {
-      const free = [...this.#settledKeys].filter((key): key is string => !!key && !busy.has(key));
-      this.#deployed = deployedIn(group);
-      await table.wake([...this.#deployed], free);
-    }
-    this.#settledKeys.clear();
-    // Rows commit faster than their workflows run. In the table they take no memory.
-    await group.callContext.parts.engine.afterBacklog();
-    const byKey = await this.#take();
-    const waiting = byKey.size > 0 ? await table.firstWaiting([...byKey.keys()]) : null;
-    for (const [key, deliveries] of byKey) {
-      for (const { row } of deliveries) this.#taken.set(row, key);
-      const beforeId = busy.has(key) ? 0 : (waiting?.get(key) ?? Infinity);
-      this.#deliver(key, deliveries, beforeId).catch(this.#parts.onFatal);
+    if (!this.#pace.isPaused) {
+      const woken = await this.#wake();
+      // Rows commit faster than their workflows run. In the table they take no memory.
+      await group.callContext.parts.engine.afterBacklog();
+      await this.#pace.polled([woken, await this.#take()]);
     }
     this.#passedAt = scheduler.now();
     if (this.#taken.size > 0) this.activeAt = this.#passedAt;
@@ -223,14 +233,23 @@ class TermDrain {
     if (this.#isDue("follower")) await this.#check();
   }
 
-  /** Writes the known outcomes to the table. */
+  /** Writes the known outcomes to the table. That of a locked row is kept for the next time. */
   async settle(): Promise<void> {
     const { length } = this.#outcomes;
-    await this.#parts.table.settle(this.#parts.term, this.#outcomes.slice());
+    const locked = await this.#parts.table.settle(this.#parts.term, this.#outcomes.slice());
+    this.#noteLocked(locked);
+    const lockedIds = new Set(locked.map(({ id }) => id));
     for (const { row, setback } of this.#outcomes.splice(0, length)) {
+      if (lockedIds.has(row.id)) {
+        this.#outcomes.push({ row, setback });
+        continue;
+      }
+      const key = this.#taken.get(row) ?? null;
       this.#hasWaiting ||= setback?.key !== undefined;
-      this.#settledKeys.add(this.#taken.get(row));
+      this.#settledKeys.add(key);
+      if (setback === null) this.#lockedKeys.delete(key);
       this.#taken.delete(row);
+      this.#bulks.aheadIds.delete(row.id);
       const isLast = row.id === this.#signals.get(row.workflowId)?.lastId;
       if (setback?.key ? setback.error : isLast) this.#signals.delete(row.workflowId);
     }
@@ -239,15 +258,10 @@ class TermDrain {
   /** Reads the marks and the late signals. Returns true if rows can be delivered. */
   async #check(): Promise<boolean> {
     const { table, group, scheduler } = this.#parts;
-    const use = await table.probe();
-    if (use === "unused") [this.takenAt, this.#hasWaiting] = [Infinity, false];
-    if (use === "denied") {
-      const fix = "run the statements of `raftwork postgres sql --grant USER`";
-      this.#warn({ fix }, "this node may not use the inbox; its rows wait, and the state grows");
-    }
-    if (use !== "used") return false;
+    if (!(await this.#isUsable())) return false;
     const isFirst = this.needsFirstCheck && this.isCurrent;
     if (isFirst) await table.wakeDelayed();
+    const from = scheduler.now();
     const { takenAt, readyMs, hasWaiting } = await table.overview();
     this.takenAt = takenAt ?? Infinity;
     this.#hasWaiting = hasWaiting;
@@ -256,42 +270,116 @@ class TermDrain {
         this.#warn({}, "the rows of the inbox wait until all members are upgraded");
       return false;
     }
-    if (hasWaiting && this.#isDue("search")) await table.wakeFirsts();
+    if (this.#isDue("repair")) {
+      await table.advanceSequence();
+      if (hasWaiting) await table.wakeFirsts();
+    }
     const now = group.machineTimeNow();
     const late = isFirst || (readyMs ?? 0) > BACKLOG_MS ? await table.signals() : [];
-    this.#signals = new Map(
-      late.map(({ workflowId, ageMs, lastId }) => [workflowId, { since: now - ageMs, lastId }]),
-    );
-    this.#checkedUntil = scheduler.now() + CHECK_MS;
+    this.#signals = new Map();
+    for (const { workflowId, ageMs, lastId } of late) {
+      const since = this.#signals.get(workflowId)?.since ?? now - ageMs;
+      this.#signals.set(workflowId, { since, lastId });
+    }
+    for (const key of this.#lockedKeys) this.#settledKeys.add(key);
+    this.#lockedKeys.clear();
+    this.#bulks.reset();
+    const pauseMs = Math.max(CHECK_MS, CHECK_FACTOR * (scheduler.now() - from));
+    this.#checkedUntil = scheduler.now() + pauseMs;
     return true;
   }
 
-  /** Takes a batch, and returns its readable rows by order key. */
-  async #take(): Promise<Map<string, Delivery[]>> {
+  /** Returns true if the table is in use and this node may change it. Warns of what keeps its rows from this node. */
+  async #isUsable(): Promise<boolean> {
+    const { isUsed, isAllowed, hidesRows } = await this.#parts.table.probe();
+    if (!isUsed) {
+      [this.takenAt, this.#hasWaiting] = [Infinity, false];
+      return false;
+    }
+    if (!isAllowed) {
+      const fix = "run the statements of `raftwork postgres sql --grant USER`";
+      this.#warn({ fix }, "this node may not use the inbox; its rows wait, and the state grows");
+    } else if (hidesRows) {
+      const fix = "create policy nodes on SCHEMA.inbox to USER using (true)";
+      this.#warn({ fix }, "row-level security may hide rows of the inbox from this node");
+    }
+    return isAllowed;
+  }
+
+  /** Makes the waiting rows ready whose turn has come. */
+  async #wake(): Promise<Poll> {
+    const { table, group } = this.#parts;
+    let poll = NO_POLL;
+    if (this.#hasWaiting) {
+      const busy = new Set<unknown>([...this.#taken.values(), ...this.#lockedKeys]);
+      const free = [...this.#settledKeys].filter((key): key is string => !!key && !busy.has(key));
+      this.#deployed = deployedIn(group);
+      const woken = await table.wake([...this.#deployed], free);
+      this.#noteLocked(woken.locked);
+      poll = woken;
+    }
+    this.#settledKeys.clear();
+    return poll;
+  }
+
+  /** Takes a batch, unless too much is in flight, and starts its delivery. */
+  async #take(): Promise<Poll> {
     const { table, group, term } = this.#parts;
     const { payloadBytesMax, inFlightBytesMax } = group.callContext.parts;
-    const byKey = new Map<string, Delivery[]>();
-    const taken = [...this.#taken.keys()];
-    const takenBytes = taken.reduce((sum, { bytes }) => sum + bytes, 0);
+    const inFlight = [...this.#taken.keys()];
+    const takenBytes = inFlight.reduce((sum, { bytes }) => sum + bytes, 0);
     const bytesMax = Math.ceil(inFlightBytesMax * TAKEN_BYTES_SHARE) - takenBytes;
-    const hasSuspect = taken.some(({ interruptions }) => interruptions >= ALONE_AFTER);
-    if (hasSuspect || taken.length >= TAKEN_ROWS_MAX || bytesMax <= 0) return byKey;
-    const [machineTime, limitBytes] = [group.machineTimeNow(), bodyBytesMax(payloadBytesMax)];
-    const exceptIds = taken.map(({ id }) => id);
-    const rows = await table.take({
+    const hasSuspect = inFlight.some(({ interruptions }) => interruptions >= ALONE_AFTER);
+    if (hasSuspect || inFlight.length >= TAKEN_ROWS_MAX || bytesMax <= 0) return NO_POLL;
+    if (this.#hasBacklog) await this.#bulks.maybeSearch();
+    else this.#bulks.reset();
+    const machineTime = group.machineTimeNow();
+    const { rows, locked, readMs, hasMore } = await table.take({
       term,
       machineTime,
-      exceptIds,
+      inFlight,
+      aheadIds: [...this.#bulks.aheadIds],
       bytesMax,
-      bodyBytesMax: limitBytes,
+      bodyBytesMax: bodyBytesMax(payloadBytesMax),
     });
+    this.#hasBacklog = hasMore;
     if (rows.length > 0) this.takenAt = Math.min(this.takenAt, machineTime);
+    const withKeys = locked.map((row) => ({ ...row, key: lockedKeyOf(row) }));
+    this.#noteLocked(withKeys);
+    await this.#startDeliveries(rows, withKeys);
+    return { readMs, hasMore: hasMore && rows.length > 0 };
+  }
+
+  async #startDeliveries(rows: readonly TakenRow[], locked: readonly LockedRow[]): Promise<void> {
+    const busy = new Set<unknown>(this.#taken.values());
+    const byKey = this.#byOrderKey(rows);
+    if (byKey.size === 0) return;
+    const waiting = await this.#parts.table.firstWaiting([...byKey.keys()]);
+    for (const { key, id } of locked)
+      if (key !== null) waiting.set(key, Math.min(id, waiting.get(key) ?? id));
+    for (const [key, deliveries] of byKey) {
+      for (const { row } of deliveries) this.#taken.set(row, key);
+      const beforeId = busy.has(key) ? 0 : (waiting.get(key) ?? Infinity);
+      this.#deliver(key, deliveries, beforeId).catch(this.#parts.onFatal);
+    }
+  }
+
+  /** Returns the readable rows by order key, and refuses the others. */
+  #byOrderKey(rows: readonly TakenRow[]): Map<string, Delivery[]> {
+    const limitBytes = bodyBytesMax(this.#parts.group.callContext.parts.payloadBytesMax);
+    const byKey = new Map<string, Delivery[]>();
     for (const row of rows) {
       try {
         if (row.body === null)
           throw new PayloadTooLargeError({ field: "the body", limitBytes, actualBytes: row.bytes });
+        if (!row.isUtf8)
+          throw new InvalidArgumentError({
+            field: "the row",
+            expected: "UTF-8",
+            found: "other bytes",
+          });
         const call = decodeRow(row.workflowId, row.body);
-        const key = orderKeyOf({ row, call });
+        const key = orderKeyOf(call, row.id);
         if (!byKey.has(key)) byKey.set(key, []);
         byKey.get(key)?.push({ row, call });
       } catch (error) {
@@ -300,6 +388,17 @@ class TermDrain {
       }
     }
     return byKey;
+  }
+
+  #noteLocked(locked: readonly LockedRow[]): void {
+    for (const { key } of locked) this.#lockedKeys.add(key);
+    const [first] = locked;
+    if (first === undefined) return;
+    const fix = "end the transaction; pg_stat_activity shows it as backend_xid";
+    this.#warn(
+      { id: first.id, transaction: first.lockedBy, fix },
+      "another transaction has locked a row of the inbox; the rows of its workflow id wait",
+    );
   }
 
   /** Delivers the rows of one order key until one has to wait. Those after `beforeId` wait for an earlier row. */
@@ -335,11 +434,8 @@ class TermDrain {
     const record = async (): Promise<boolean> => {
       await new Promise<void>((resolve) => scheduler.setImmediate(resolve));
       this.#recording = null;
-      await table.settle(
-        term,
-        this.#outcomes.filter(({ setback }) => setback && !setback.key),
-      );
-      return true;
+      const refusals = this.#outcomes.filter(({ setback }) => setback && !setback.key);
+      return (await table.settle(term, refusals)).length === 0;
     };
     return (this.#recording ??= record().catch(() => false));
   }
@@ -411,10 +507,24 @@ function isMixed(group: CallingLeader["group"]): boolean {
 }
 
 /** Starts that a debounce merges by their key keep their order too. Other starts without a workflow id have none. */
-function orderKeyOf({ row, call }: Delivery): string {
+function orderKeyOf(call: InboxCall, id: number): string {
   const isMerged = call.type === "start" && call.options.debounce !== undefined;
-  const key = call.workflowId ?? (isMerged ? [call.workflow, call.options.queueKey] : row.id);
-  // An entry of an index is limited to about 2,700 bytes.
+  return keyText(call.workflowId ?? (isMerged ? [call.workflow, call.options.queueKey] : id));
+}
+
+/** Returns the order key of a row that could not be taken; null if no row has to wait for it. */
+function lockedKeyOf({ id, workflowId, body }: TakenRow): string | null {
+  if (workflowId !== null) return keyText(workflowId);
+  try {
+    return body === null ? null : orderKeyOf(decodeRow(null, body), id);
+  } catch {
+    // It will be refused.
+    return null;
+  }
+}
+
+/** An entry of an index is limited to about 2,700 bytes. */
+function keyText(key: unknown): string {
   return asciiJson(key).slice(0, 2000);
 }
 
@@ -423,7 +533,8 @@ function deployedIn(group: CallingLeader["group"]): Set<string> {
   const published = group
     .members()
     .members.flatMap(({ nodeId }) => group.published(nodeId)?.workflows ?? []);
-  const all = [...group.callContext.parts.registry.published(), ...published];
+  const cancel = { name: CANCEL_NAME, versions: [] };
+  const all = [...group.callContext.parts.registry.published(), ...published, cancel];
   return new Set(
     all.flatMap(({ name, versions }) => [null, ...versions].map((one) => asciiJson([name, one]))),
   );

@@ -1,11 +1,14 @@
 /**
- * The table `inbox` and all statements of nodes on it. inbox-drain.ts explains how they deliver each row once.
+ * The table `inbox`, and the statements with which the leader delivers its rows. inbox-drain.ts explains why each takes effect once.
  *
  * A row is `ready` for the leader, `waiting` for code, a time or an earlier row, or `refused`. Each of these has a partial index, so rows
  * that wait cost the others nothing. The table is empty or huge by turns, and its statistics are usually wrong. So no statement leaves the
  * planner a choice: each finds ids through one index, and passes them on as an array.
+ *
+ * Others use the database too. So no statement waits for a row that is locked, and none reads the whole table, which a `statement_timeout`
+ * may not allow. A row is known by its request id, because an application can reset the sequence of `id`.
  */
-import type { InboxAdmin, InboxCount, InboxCounts, InboxFilter, InboxRow } from "../api/inbox.ts";
+import { isUtf8 } from "node:buffer";
 import { type Database, DURABLY } from "./database.ts";
 
 /** Rows that the leader takes at a time. At most half as many stop waiting meanwhile, so that new rows keep their share. */
@@ -14,67 +17,139 @@ export const BATCH_ROWS = 500;
 export const ALONE_AFTER = 3;
 /** Rows of one order key that stop waiting at a time. They are delivered one by one. */
 const NEXT_ROWS = 100;
-/** Rows that one statement of an operator changes. */
-const REPAIR_ROWS = 5000;
+/** Rows that one statement reads. Work on the whole table takes one statement for each such *window* of ids. */
+const WINDOW_ROWS = 10_000;
+/** Locked rows that a statement passes over to fill its batch. */
+const LOCKED_ROWS_MAX = WINDOW_ROWS - BATCH_ROWS;
+const LATE_SIGNALS_MAX = 100_000;
+
+/** Select the rows of the window in `$1` and `$2`. The subqueries hide the bounds from the planner, which then always takes the index. */
+export const IN_WINDOW = "id > (select $1::bigint) and id <= (select $2::bigint)";
+/** Like `IN_WINDOW`, for the ready rows. */
+export const READY_IN_WINDOW: string = `status = 'ready' and ${IN_WINDOW.replaceAll("id", "id + 0")}`;
+const WINDOW_END = `offset (select ${WINDOW_ROWS - 1}) limit 1`;
+const WINDOW_ENDS = {
+  all: `select id::float8 as "endId" from raftwork.inbox where ${IN_WINDOW} order by id ${WINDOW_END}`,
+  ready: `select id::float8 as "endId" from raftwork.inbox where ${READY_IN_WINDOW} order by id + 0 ${WINDOW_END}`,
+};
+
+/**
+ * Returns an expression for a text as UTF-8 bytes. A database in SQL_ASCII stores any bytes, and `left` may cut a character in two. As
+ * text, one such value would fail the whole statement.
+ */
+export function utf8(text: string): string {
+  return `convert_to(${text}, case getdatabaseencoding() when 'SQL_ASCII' then 'SQL_ASCII' else 'UTF8' end)`;
+}
+
+/** Returns a condition that selects those of a subquery's ids whose rows no other transaction has locked. */
+export function unlocked(ids: string): string {
+  return `id = any(array(select id from raftwork.inbox where id = any(array(${ids})) for update skip locked))`;
+}
 
 /** Returns no row if the table is missing, or is the application's own table of that name. Needs no privilege. */
 const PROBE = `select pg_relation_size(conrelid) > 0 as "isUsed",
-    (select bool_and(has_table_privilege(conrelid, one)) from unnest(array['select', 'update', 'delete']) one) as "isAllowed"
+    (select bool_and(has_table_privilege(conrelid, one)) from unnest(array['select', 'update', 'delete']) one) as "isAllowed",
+    row_security_active(conrelid) and exists (select from unnest('{r,w,d}'::"char"[]) command where (
+      select bool_and(pg_get_expr(polqual, polrelid) = 'true') filter (where not polpermissive) is false
+        or bool_or(pg_get_expr(polqual, polrelid) = 'true') filter (where polpermissive) is not true
+      from pg_policy where polrelid = conrelid and polcmd in ('*', command)
+        and exists (select from unnest(polroles) one where case one when 0 then true else pg_has_role(one, 'usage') end))) as "hidesRows"
   from pg_constraint where conrelid = to_regclass('raftwork.inbox') and conname = 'raftwork_inbox_v1'`;
+const ADVANCE_SEQUENCE = `select setval(name, last) from cast(pg_get_serial_sequence('raftwork.inbox', 'id') as regclass) name,
+    (select max(id) as last from raftwork.inbox) used
+  where case when has_sequence_privilege(name, 'select') and has_sequence_privilege(name, 'update')
+    then coalesce(pg_sequence_last_value(name), 0) < last end`;
+
 const AGE_MS = "(extract(epoch from statement_timestamp() - created_at) * 1000)::float8";
-const OLDEST_MS = AGE_MS.replace("created_at", "min(created_at)");
+/** The age of the oldest row of a group, in ms. */
+export const OLDEST_MS: string = AGE_MS.replace("created_at", "min(created_at)");
+/** The workflow id, cut off where it is too long to be valid. */
+export const WORKFLOW_ID: string = `${utf8("left(workflow_id, 2000)")} as "workflowId"`;
+/** In SQL_ASCII it arrives as the text of a bytea, which starts unlike any JSON. Otherwise it is not worth twice the size. */
+const BODY = `case getdatabaseencoding() when 'SQL_ASCII' then ${utf8("body::text")}::text else body::text end`;
+/** Has one row, with the time that the server needed to find the rows `due`. Planning and the wait for a lock on the table come before it. */
+const POLL = `(select count(*)::integer as found, (extract(epoch from clock_timestamp() - statement_timestamp()) * 1000)::float8 as "readMs"
+  from due) poll`;
+/** The rows that were `due` and are not `free`. */
+const LOCKED =
+  "raftwork.inbox where id = any(array(select id from due except select id from free))";
+const LOCK = `id::float8, order_key as key, xmax::text as "lockedBy"`;
+
+const NOT_IN_FLIGHT = "request_id not in (select unnest($3::uuid[]))";
 /**
  * The condition on the row's term fails if a later leader takes it while this statement runs. The limit is hidden from the planner, which
- * would sort all ready rows if it expected few.
+ * would sort all ready rows if it expected few. The body of a locked row is read only if it may have the order key.
  */
-const TAKE = `with next as (select id, term, case when interruptions + 1 >= ${ALONE_AFTER} then $4::bigint when bytes > $5 then 0 else bytes end as bytes from raftwork.inbox
-    where status = 'ready' and id not in (select unnest($3::bigint[])) and $1 = (select term from raftwork.cluster limit 1)
-    order by id + 0 limit (select ${BATCH_ROWS}))
-  update raftwork.inbox set term = $1, taken_at = coalesce(taken_at, $2), order_key = null,
-    interruptions = interruptions + (taken_at is not null and term <> $1)::integer
-  where id = any(array(select id from (select id, sum(bytes) over (order by id) - bytes as before from next) sums where before < $4))
-    and status not in ('waiting', 'refused') and (term <= $1 or term = any(array(select distinct term from next))) and (select ${DURABLY}) <> ''
-  returning id::float8, left(workflow_id, 2000) as "workflowId", case when bytes <= $5 then body end as body, bytes,
-    tries, interruptions, request_id as "requestId", ${AGE_MS} as "ageMs"`;
+const TAKE = `with ahead as (select id, term from raftwork.inbox
+    where id = any($6::bigint[]) and status not in ('waiting', 'refused') and ${NOT_IN_FLIGHT} order by id + 0 limit $7::integer - ${BATCH_ROWS / 2}),
+  due as (select * from (select * from ahead union
+      (select id, term from raftwork.inbox where status = 'ready' and ${NOT_IN_FLIGHT} order by id + 0 limit (select $7::integer))) next
+    where $1 = (select term from raftwork.cluster limit 1)),
+  free as (select id, case when interruptions + 1 >= ${ALONE_AFTER} then $4::bigint when bytes > $5 then 0 else bytes end as bytes from raftwork.inbox
+    where id = any(array(select id from due)) and status not in ('waiting', 'refused')
+      and (term <= $1 or term = any(array(select distinct term from due))) for update skip locked),
+  sums as (select id, sum(bytes) over (order by id not in (select id from ahead), id) - bytes as before from free),
+  taken as (update raftwork.inbox set term = $1, taken_at = coalesce(taken_at, $2), order_key = null,
+      interruptions = interruptions + (taken_at is not null and term <> $1)::integer
+    where id = any(array(select id from sums where before < $4)) and (select ${DURABLY}) <> '' returning *)
+  select found, "readMs", id::float8, ${WORKFLOW_ID}, case when bytes <= $5 then ${BODY} end as body, bytes,
+    tries, interruptions, request_id as "requestId", ${AGE_MS} as "ageMs", "lockedBy"
+  from ${POLL} left join (
+    select id, workflow_id, body, bytes, tries, interruptions, request_id, created_at, null as "lockedBy" from taken union all
+    select id, workflow_id, case when workflow_id is null and body::text ~ '"(workflowId|debounce)"' then body end,
+      bytes, tries, interruptions, request_id, created_at, xmax::text from ${LOCKED}) batch on true`;
 const OF_KEY = "from raftwork.inbox where order_key = key order by id + 0";
 const FIRST_WAITING = `select key, id::float8 from unnest($1::text[]) key, lateral (select id ${OF_KEY} limit 1) first`;
-const DELETE = `delete from raftwork.inbox where id = any($1::bigint[]) and (select ${DURABLY}) <> ''`;
+
+/** Returns the start of a statement that changes those of the rows `due` that are not locked. */
+function changing(due: string, change: string): string {
+  return `with due as (${due}), free as (select id from raftwork.inbox where id = any(array(select id from due)) for update skip locked),
+  changed as (${change} and id = any(array(select id from free)))`;
+}
+
+const IS_DELIVERED = "(request_id in (select unnest($2::uuid[]))) is true";
+const DELETE = `${changing(
+  `select id from raftwork.inbox where id = any($1::bigint[]) and ${IS_DELIVERED}`,
+  `delete from raftwork.inbox where (select ${DURABLY}) <> ''`,
+)} select ${LOCK} from ${LOCKED}`;
+const IS_SET_BACK = "term = $1 and $3::jsonb ? request_id::text";
 /** The delay doubles from a quarter of a second to half a minute. */
-const PUT_BACK = `update raftwork.inbox set taken_at = null, interruptions = 0, request_id = gen_random_uuid(),
+const PUT_BACK = `${changing(
+  `select id from raftwork.inbox where id = any($2::bigint[]) and ${IS_SET_BACK}`,
+  `update raftwork.inbox set taken_at = null, interruptions = 0, request_id = gen_random_uuid(),
     (status, error, tries, order_key, needs, retry_at) = (
       select case when one.key is null then 'refused' else 'waiting' end, one.error::json, tries + (one.error is not null)::integer, one.key, one.needs,
         case when one.key || one.error is not null and one.needs is null then now() + 2 ^ least(tries, 7) * interval '250 milliseconds' end
       from jsonb_to_record($3::jsonb -> request_id::text) one(key text, error text, needs text))
-  where id = any($2::bigint[]) and term = $1 and $3::jsonb ? request_id::text and (select ${DURABLY}) <> ''`;
-const MAKE_READY = "update raftwork.inbox set status = 'ready', needs = null, retry_at = null";
-const WAKE = `${MAKE_READY} where status = 'waiting' and id = any(array(
-    (select id from raftwork.inbox where retry_at <= now() order by retry_at limit ${BATCH_ROWS / 2})
+    where ${IS_SET_BACK} and (select ${DURABLY}) <> ''`,
+)} select ${LOCK} from ${LOCKED}`;
+/** The start of a statement that gives rows to the leader again. */
+export const MAKE_READY =
+  "update raftwork.inbox set status = 'ready', needs = null, retry_at = null";
+const WAKE = `${changing(
+  `((select id from raftwork.inbox where retry_at <= now() order by retry_at limit (select $3::integer))
     union all select id from unnest($1::text[]) key,
-      lateral (select id from raftwork.inbox where needs = key order by id + 0 limit ${BATCH_ROWS / 2}) deployed
-    limit ${BATCH_ROWS / 2}) || array(
-    select id from unnest($2::text[]) key, lateral (select id ${OF_KEY} limit ${NEXT_ROWS}) next where (select error is null ${OF_KEY} limit 1)))`;
-const WAKE_FIRSTS = `${MAKE_READY} where status = 'waiting' and id = any(array(
-    select min(id) from raftwork.inbox where order_key is not null group by order_key having min(id) = min(id) filter (where error is null)))`;
+      lateral (select id from raftwork.inbox where needs = key order by id + 0 limit (select $3::integer)) deployed
+    limit (select $3::integer))
+  union all select id from unnest($2::text[]) key, lateral (select id ${OF_KEY} limit ${NEXT_ROWS}) next where (select error is null ${OF_KEY} limit 1)`,
+  `${MAKE_READY} where status = 'waiting'`,
+)} select found, "readMs", locked.* from ${POLL} left join (select ${LOCK} from ${LOCKED}) locked on true`;
+const WAKE_DELAYED = `${MAKE_READY} where id = any(array(select id from raftwork.inbox where retry_at is not null
+  order by retry_at limit (select ${WINDOW_ROWS}) for update skip locked)) returning true`;
+const WAKE_FIRSTS = `with page as (select order_key, id, error is null as is_free from raftwork.inbox
+    where order_key > (select $1::text) order by order_key, id + 0 limit (select ${WINDOW_ROWS})),
+  woken as (${MAKE_READY} where status = 'waiting'
+    and ${unlocked("select min(id) from page group by order_key having min(id) = min(id) filter (where is_free)")})
+  select max(order_key) as "lastKey" from page having count(*) = ${WINDOW_ROWS}`;
 const OVERVIEW = `select min(taken_at)::float8 as "takenAt", ${OLDEST_MS} as "readyMs",
-    (select min(order_key) is not null from raftwork.inbox) as "hasWaiting" from raftwork.inbox where status = 'ready'`;
+    (select min(order_key) is not null from raftwork.inbox) as "hasWaiting" from raftwork.inbox where ${READY_IN_WINDOW}`;
 /** A long body is not read. A workflow id is left out if one of its rows waits after an error, which a timer may have to end. */
-const SIGNALS = `select left(workflow_id, 2000) as "workflowId", max(id)::float8 as "lastId", ${OLDEST_MS} as "ageMs" from raftwork.inbox
-  where status <> 'refused' and (order_key is not null or bytes > 2000 or strpos(body::text, '"signal"') > 0)
-  group by 1 having bool_and(status = 'ready' or error is null) order by 2 limit 100000`;
-
-const STATUS = "case status when 'refused' then 'refused' else 'waiting' end";
-const MATCHING = `($1::bigint[] is null or id = any($1)) and ($2::text is null or ${STATUS} = $2) and id <= $3`;
-const COUNTS = `select ${STATUS} as status, count(*)::float8 as rows, max(id)::float8 as "lastId",
-  round(${OLDEST_MS}) as "oldestAgeMs" from raftwork.inbox group by 1`;
-const LIST = `select id::float8, ${STATUS} as status, left(workflow_id, 2000) as "workflowId", left(body::text, 1000) as body,
-    bytes as "bodyBytes", round(extract(epoch from created_at) * 1000)::float8 as "createdAt", tries, error
-  from (select * from raftwork.inbox where ${MATCHING} and id > $4 order by id limit $5) page order by 1`;
-const RETRY = `${MAKE_READY} where status <> 'ready' and id = any(array(select id from raftwork.inbox
-  where ${MATCHING} and id > $4 and status <> 'ready' and error is not null order by id limit ${REPAIR_ROWS})) returning id::float8`;
-const UNTAKEN = "(taken_at is null or term <> (select term from raftwork.cluster limit 1))";
-/** The newest rows go first, because the deletion of a row lets the later rows of its workflow id pass. */
-const DISCARD = `delete from raftwork.inbox where ${UNTAKEN} and id = any(array(select id from raftwork.inbox
-  where ${MATCHING} and id < $4 and ${UNTAKEN} order by id desc limit ${REPAIR_ROWS})) returning id::float8, ${DURABLY}`;
+const SIGNALS = `select ${WORKFLOW_ID}, "lastId", "ageMs" from (
+    select workflow_id, max(order_key) as key, max(id)::float8 as "lastId", ${OLDEST_MS} as "ageMs" from raftwork.inbox
+    where ${IN_WINDOW} and status <> 'refused'
+      and (order_key is not null or bytes > 2000 or strpos(body::text, '"signal"') > 0 or strpos(body::text, 'cancel"') > 0)
+    group by 1 having bool_and(status = 'ready' or error is null)) late
+  where (select status = 'ready' or error is null ${OF_KEY} limit 1) is not false`;
 
 /** A row as the leader takes it. */
 export interface TakenRow {
@@ -82,6 +157,8 @@ export interface TakenRow {
   readonly workflowId: string | null;
   /** Null if it is too large. */
   readonly body: string | null;
+  /** False if a database in SQL_ASCII has the id or the body in another encoding. */
+  readonly isUtf8: boolean;
   readonly bytes: number;
   readonly tries: number;
   /** Number of terms in a row that have taken it and ended without its outcome. */
@@ -101,7 +178,27 @@ export interface Setback {
   readonly needs?: string | undefined;
 }
 
-/** The rows of one workflow id that may be signals. */
+/** A row that a statement has left as it was, because another transaction has locked it. */
+export interface LockedRow {
+  readonly id: number;
+  /** The order key under which it waits, if it does. */
+  readonly key: string | null;
+  /** The id of that transaction. */
+  readonly lockedBy: string;
+}
+
+/** The result of a search for rows that are due. */
+export interface Poll {
+  /** The server's time for the search, in ms. */
+  readonly readMs: number;
+  /** True if more rows may be due than the statement has changed. */
+  readonly hasMore: boolean;
+}
+
+/** The ids after the first number, through the second. */
+export type Window = readonly [afterId: number, throughId: number];
+
+/** The rows of one workflow id that may be signals or cancels. */
 interface Signals extends Pick<TakenRow, "workflowId" | "ageMs"> {
   readonly lastId: number;
 }
@@ -109,10 +206,19 @@ interface Signals extends Pick<TakenRow, "workflowId" | "ageMs"> {
 interface TakeRequest {
   readonly term: number;
   readonly machineTime: number;
-  readonly exceptIds: readonly number[];
+  readonly inFlight: readonly TakenRow[];
+  /** Rows that need not wait for those before them. */
+  readonly aheadIds: readonly number[];
   /** Only the last row reaches beyond this. */
   readonly bytesMax: number;
   readonly bodyBytesMax: number;
+}
+
+interface Batch extends Poll {
+  /** In the order of their ids. */
+  readonly rows: TakenRow[];
+  /** The rows that would have been taken, in the same order. */
+  readonly locked: (TakenRow & Pick<LockedRow, "lockedBy">)[];
 }
 
 interface Overview {
@@ -123,9 +229,22 @@ interface Overview {
   readonly hasWaiting: boolean;
 }
 
+interface Probe {
+  /** False while the table is missing or has no page. */
+  readonly isUsed: boolean;
+  readonly isAllowed: boolean;
+  /** True if row-level security applies to this user, and its policies do not plainly allow every row. */
+  readonly hidesRows: boolean;
+}
+
+/** A row as a statement returns it. */
+export type Stored<Row> = Omit<Row, "workflowId"> & { readonly workflowId: Buffer | null };
+/** A statement that polls returns one row even if it finds none. Its other columns are null then. */
+type Polled<Row> = Row & { readonly found: number; readonly readMs: number };
+
 /** Returns the statements that create the table in a schema, whose name is quoted. */
 export function inboxSql(schema: string): string {
-  return `-- Starts and signals that the leader has yet to deliver. Applications insert workflow_id and body.
+  return `-- Starts, signals and cancels that the leader has yet to deliver. Applications insert workflow_id and body.
 create table if not exists ${schema}.inbox (
   id bigint generated always as identity constraint raftwork_inbox_v1 primary key,
   workflow_id text,
@@ -157,46 +276,75 @@ export function asciiJson(value: unknown): string {
 }
 
 /** The table as one node uses it. */
-export class InboxTable implements InboxAdmin {
+export class InboxTable {
   readonly #database: Database;
   #last: Promise<unknown> = Promise.resolve();
-  #counting: Promise<InboxCounts> | null = null;
+  /** The numbers of locked rows that the last statements have met. The next ones read that many more. */
+  readonly #lockedRows = { ready: 0, waiting: 0 };
 
   constructor(database: Database) {
     this.#database = database;
   }
 
-  /** A table is unused while it is missing or has no page. */
-  async probe(): Promise<"unused" | "denied" | "used"> {
-    const [table] = await this.#query<{ isUsed: boolean; isAllowed: boolean }>(PROBE);
-    if (table?.isUsed !== true) return "unused";
-    return table.isAllowed ? "used" : "denied";
+  async probe(): Promise<Probe> {
+    const [table] = await this.query<Probe>(PROBE);
+    return table ?? { isUsed: false, isAllowed: false, hidesRows: false };
   }
 
+  /** Moves the sequence past the ids in the table, if it is behind them and this user may. */
+  async advanceSequence(): Promise<void> {
+    await this.query(ADVANCE_SEQUENCE);
+  }
+
+  /** Reads all ready rows. */
   async overview(): Promise<Overview> {
-    return (await this.#query<Overview>(OVERVIEW))[0] as Overview;
+    const parts: Overview[] = [];
+    for await (const window of this.windows("ready"))
+      parts.push(...(await this.query<Overview>(OVERVIEW, window)));
+    const marks = parts.flatMap(({ takenAt }) => takenAt ?? []);
+    const ages = parts.flatMap(({ readyMs }) => readyMs ?? []);
+    return {
+      takenAt: marks.length > 0 ? Math.min(...marks) : null,
+      readyMs: ages.length > 0 ? Math.max(...ages) : null,
+      hasWaiting: parts.some(({ hasWaiting }) => hasWaiting),
+    };
   }
 
-  /** Returns the signals that only wait for their turn. Reads all rows. */
-  signals(): Promise<Signals[]> {
-    return this.#query(SIGNALS);
+  /** Returns the first signals that only wait for their turn. A workflow id can occur again, with later rows. Reads all rows. */
+  async signals(): Promise<Signals[]> {
+    const signals: Signals[] = [];
+    for await (const window of this.windows("all")) {
+      for (const { workflowId, ...rest } of await this.query<Stored<Signals>>(SIGNALS, window))
+        signals.push({ ...rest, workflowId: workflowId?.toString() ?? null });
+      if (signals.length >= LATE_SIGNALS_MAX) break;
+    }
+    return signals;
   }
 
   /** Ends all delays between tries. */
   async wakeDelayed(): Promise<void> {
-    await this.#query(`${MAKE_READY} where retry_at is not null`);
+    while ((await this.query(WAKE_DELAYED)).length === WINDOW_ROWS);
   }
 
-  /** Marks the first ready rows as taken, and returns them in order. Returns none if the term is over. */
-  async take(request: TakeRequest): Promise<TakenRow[]> {
-    const { term, machineTime, exceptIds, bytesMax, bodyBytesMax } = request;
-    const values = [term, machineTime, exceptIds, bytesMax, bodyBytesMax];
-    return (await this.#query<TakenRow>(TAKE, values)).sort((one, other) => one.id - other.id);
+  /** Marks the first ready rows as taken, and returns them. Returns none if the term is over. */
+  async take(request: TakeRequest): Promise<Batch> {
+    const { term, machineTime, inFlight, aheadIds, bytesMax, bodyBytesMax } = request;
+    const except = inFlight.map(({ requestId }) => requestId);
+    const limit = BATCH_ROWS + this.#lockedRows.ready;
+    const values = [term, machineTime, except, bytesMax, bodyBytesMax, aheadIds, limit];
+    type Row = Polled<Stored<Omit<TakenRow, "isUtf8">> & { lockedBy: string }>;
+    const answer = await this.query<Row>(TAKE, values);
+    const { found, readMs } = answer[0] as Row;
+    const all = answer.filter(({ id }) => id !== null).sort((one, other) => one.id - other.id);
+    const locked = all.filter(({ lockedBy }) => lockedBy !== null).map(decoded);
+    const rows = all.filter(({ lockedBy }) => lockedBy === null).map(decoded);
+    this.#lockedRows.ready = Math.min(locked.length, LOCKED_ROWS_MAX);
+    return { rows, locked, readMs, hasMore: found >= limit || found > all.length };
   }
 
   /** Returns, for each order key that has one, the id of the first row that was put back and has not been taken again. */
   async firstWaiting(keys: readonly string[]): Promise<Map<string, number>> {
-    const rows = await this.#query<{ key: string; id: number }>(FIRST_WAITING, [keys]);
+    const rows = await this.query<{ key: string; id: number }>(FIRST_WAITING, [keys]);
     return new Map(rows.map(({ key, id }) => [key, id]));
   }
 
@@ -204,84 +352,69 @@ export class InboxTable implements InboxAdmin {
   async settle(
     term: number,
     outcomes: readonly { row: TakenRow; setback: Setback | null }[],
-  ): Promise<void> {
-    const delivered = outcomes.filter(({ setback }) => setback === null).map(({ row }) => row.id);
-    if (delivered.length > 0) await this.#query(DELETE, [delivered]);
+  ): Promise<LockedRow[]> {
+    const delivered = outcomes.filter(({ setback }) => setback === null).map(({ row }) => row);
+    const names = [delivered.map(({ id }) => id), delivered.map(({ requestId }) => requestId)];
+    const locked = delivered.length > 0 ? await this.query<LockedRow>(DELETE, names) : [];
     const left = outcomes.filter(({ setback }) => setback !== null);
-    if (left.length === 0) return;
+    if (left.length === 0) return locked;
     const setbacks = Object.fromEntries(left.map(({ row, setback }) => [row.requestId, setback]));
-    await this.#query(PUT_BACK, [term, left.map(({ row }) => row.id), JSON.stringify(setbacks)]);
+    const values = [term, left.map(({ row }) => row.id), JSON.stringify(setbacks)];
+    return locked.concat(await this.query<LockedRow>(PUT_BACK, values));
   }
 
   /** Makes waiting rows ready whose delay is over, whose workflow is deployed, or that are next for one of the order keys. */
-  async wake(deployed: readonly string[], keys: readonly string[]): Promise<void> {
-    await this.#query(WAKE, [deployed, keys]);
+  async wake(
+    deployed: readonly string[],
+    keys: readonly string[],
+  ): Promise<Poll & { locked: LockedRow[] }> {
+    const limit = BATCH_ROWS / 2 + this.#lockedRows.waiting;
+    const answer = await this.query<Polled<LockedRow>>(WAKE, [deployed, keys, limit]);
+    const { found, readMs } = answer[0] as Polled<LockedRow>;
+    const locked = answer.filter(({ id }) => id !== null);
+    this.#lockedRows.waiting = Math.min(locked.length, LOCKED_ROWS_MAX);
+    return { locked, readMs, hasMore: found > locked.length };
   }
 
   /** Makes rows ready that wait for an earlier row that is gone. Reads all waiting rows. */
   async wakeFirsts(): Promise<void> {
-    await this.#query(WAKE_FIRSTS);
-  }
-
-  counts(): Promise<InboxCounts> {
-    return (this.#counting ??= this.#count().finally(() => (this.#counting = null)));
-  }
-
-  async list(filter: InboxFilter, page: { afterId: number; limit: number }): Promise<InboxRow[]> {
-    type Row = Omit<InboxRow, "error"> & { error: string | null };
-    const rows = await this.#ifUsed<Row>(LIST, [...valuesOf(filter), page.afterId, page.limit]);
-    return rows.map((row) => ({
-      ...row,
-      error: JSON.parse(row.error ?? "null") as InboxRow["error"],
-    }));
-  }
-
-  retry(filter: InboxFilter): Promise<number> {
-    return this.#repair(RETRY, filter, 0, Math.max);
-  }
-
-  async discard(filter: InboxFilter): Promise<number> {
-    const count = await this.#repair(DISCARD, filter, Number.MAX_SAFE_INTEGER, Math.min);
-    if (count > 0) await this.wakeFirsts();
-    return count;
-  }
-
-  async #count(): Promise<InboxCounts> {
-    const none = { rows: 0, oldestAgeMs: 0, lastId: 0 };
-    const rows = await this.#ifUsed<InboxCount & { status: string }>(COUNTS);
-    const found = Object.fromEntries(rows.map(({ status, ...count }) => [status, count]));
-    return { waiting: none, refused: none, ...found };
-  }
-
-  /** Repeats a statement from `fromId` on, each time past the `last` id that it has returned. */
-  async #repair(
-    text: string,
-    filter: InboxFilter,
-    fromId: number,
-    last: typeof Math.max,
-  ): Promise<number> {
-    for (let count = 0, pastId = fromId; ; ) {
-      const rows = await this.#ifUsed<{ id: number }>(text, [...valuesOf(filter), pastId]);
-      if (rows.length === 0) return count;
-      count += rows.length;
-      pastId = last(...rows.map(({ id }) => id));
+    for (let key: string | undefined = ""; key !== undefined; ) {
+      const pages: { lastKey: string }[] = await this.query(WAKE_FIRSTS, [key]);
+      key = pages[0]?.lastKey;
     }
   }
 
-  async #ifUsed<Row>(text: string, values?: readonly unknown[]): Promise<Row[]> {
-    return (await this.probe()) === "unused" ? [] : this.#query(text, values);
+  /** Divides a range of ids into windows that one statement can read. Yields at least one. */
+  async *windows(
+    rows: keyof typeof WINDOW_ENDS,
+    [afterId, throughId]: Window = [0, Number.MAX_SAFE_INTEGER],
+  ): AsyncGenerator<Window> {
+    for (let from = afterId; ; ) {
+      const [full] = await this.query<{ endId: number }>(WINDOW_ENDS[rows], [from, throughId]);
+      yield [from, full?.endId ?? throughId];
+      if (full === undefined) return;
+      from = full.endId;
+    }
   }
 
   /** Runs one statement at a time. An application may lock this table, and must not take the log's connections with it. */
-  #query<Row>(text: string, values?: readonly unknown[]): Promise<Row[]> {
+  query<Row>(text: string, values?: readonly unknown[]): Promise<Row[]> {
     const rows = this.#last.then(() => this.#database.query<Row>(text, values));
     this.#last = rows.then(ignore, ignore);
     return rows;
   }
 }
 
-function valuesOf({ ids, status, throughId = Number.MAX_SAFE_INTEGER }: InboxFilter): unknown[] {
-  return [ids ?? null, status ?? null, throughId];
+function decoded<Row extends { readonly workflowId: Buffer | null; readonly body: string | null }>(
+  row: Row,
+): Omit<Row, "workflowId"> & Pick<TakenRow, "workflowId" | "isUtf8"> {
+  const bytes = row.body?.startsWith("\\x") ? Buffer.from(row.body.slice(2), "hex") : null;
+  return {
+    ...row,
+    workflowId: row.workflowId?.toString() ?? null,
+    body: bytes?.toString() ?? row.body,
+    isUtf8: [row.workflowId, bytes].every((one) => one === null || isUtf8(one)),
+  };
 }
 
 function ignore(): void {}

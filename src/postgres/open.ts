@@ -20,6 +20,7 @@ import { ArchiveTable } from "./archive-table.ts";
 import { openDatabase } from "./database.ts";
 import { HeartbeatThread } from "./heartbeat-thread.ts";
 import { PostgresHost, type PostgresHostOptions } from "./host.ts";
+import { InboxTableAdmin } from "./inbox-admin.ts";
 import { InboxTable } from "./inbox-table.ts";
 import { LocalState } from "./local-state.ts";
 import { readEntries } from "./log.ts";
@@ -120,7 +121,7 @@ export async function readLog<T>(
   const undo: (() => Promise<void> | void)[] = [() => database.close()];
   try {
     const clusterId = await readClusterId(database);
-    const inbox = await countInbox(new InboxTable(database));
+    const inbox = await countInbox(new InboxTableAdmin(new InboxTable(database)));
     const dataDir = await temporaryDirectory();
     undo.push(() => rm(dataDir, { recursive: true, force: true }));
     const backend = await LevelBackend.open({ dataDir });

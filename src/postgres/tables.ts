@@ -7,7 +7,7 @@ import {
 } from "../errors/index.ts";
 import { type Database, DURABLY } from "./database.ts";
 import { codeOf } from "./errors.ts";
-import { inboxSql } from "./inbox-table.ts";
+import { InboxTable, inboxSql } from "./inbox-table.ts";
 import { quoted } from "./schema.ts";
 
 const VERSION = 1;
@@ -82,6 +82,7 @@ const NO_FUNCTION = "42883";
 /** The error for a table that does not exist. */
 export const NO_TABLE = "42P01";
 const NO_COLUMN = "42703";
+const [LOCK_TIMEOUT, CANCELLED] = ["55P03", "57014"];
 /** Errors of a node that loses the race to create the tables, or whose schema has a table of the same name. */
 export const EXISTS: readonly string[] = ["23505", "42P06", "42P07", "42710"];
 
@@ -110,7 +111,7 @@ export async function openTables(database: Database, schema: string): Promise<st
   const id = clusterIdOf(database, rows?.[0]);
   const values = [quoted(schema), TABLES];
   const denied = await database.query<{ missing: string }>(MISSING_PRIVILEGES, values);
-  if (denied.length === 0) return createInbox(database, schema).then(() => id);
+  if (denied.length === 0) return openInbox(database, schema).then(() => id);
   const reason = `grant the user ${denied.map(({ missing }) => missing).join(", ")}`;
   throw new DatabaseAccessDeniedError({ database: database.name, reason });
 }
@@ -144,10 +145,14 @@ async function createTables(database: Database, schema: string): Promise<void> {
 }
 
 /** The inbox is optional, and no part of `VERSION`: a node whose user may not create it runs without it. */
-async function createInbox(database: Database, schema: string): Promise<void> {
+async function openInbox(database: Database, schema: string): Promise<void> {
   const [due] = await database.query(MAY_CREATE_INBOX, [schema]);
   if (due !== undefined)
     await unless([...EXISTS, NO_FUNCTION], database.query(inboxSql(quoted(schema))));
+  const table = new InboxTable(database);
+  const { isUsed, isAllowed } = await table.probe();
+  // Logical replication copies rows, but not the position of the sequence. A locked table must not keep the node from opening.
+  if (isUsed && isAllowed) await unless([LOCK_TIMEOUT, CANCELLED], table.advanceSequence());
 }
 
 /** Returns the statement's result, or null if it fails with one of the SQLSTATE codes. */

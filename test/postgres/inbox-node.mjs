@@ -22,7 +22,7 @@ Client.prototype.query = function (statement, ...rest) {
   if (when === "after") {
     statement.callback = (error, result) => {
       // Most takes find no row.
-      if (!text.includes("returning id") || [result].flat().at(-1)?.rows.length > 0) strike();
+      if (!text.includes('"requestId"') || [result].flat().at(-1)?.rows[0].id) strike();
       callback(error, result);
     };
   }

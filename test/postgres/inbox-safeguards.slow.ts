@@ -6,8 +6,10 @@ import { z } from "zod";
 import { defineWorkflow } from "../../src/index.ts";
 import { LEVELS } from "../../src/model/base/levels.ts";
 import { InboxTable, inboxSql } from "../../src/postgres/inbox-table.ts";
+import { inbox } from "../../src/postgres/index.ts";
 import { connect, stopServer } from "../support/postgres-nodes.ts";
 import { range } from "../support/suite.ts";
+import { STATEMENTS } from "./inbox-points.ts";
 import { BODIES, InboxWorld, late, list, strictList } from "./inbox-world.ts";
 
 const BEFORE_DELETE = { when: "before", kind: "delete" } as const;
@@ -109,6 +111,31 @@ describe("a row has its effect once", () => {
     await world.run(500);
     world.nodes.node("n1").registerWorkflow(list);
     await world.expectDelivered();
+  });
+
+  test("if the table is truncated during a delivery, so that the row gets a used id", async () => {
+    const world = await withRows();
+    const release = await world.holdAt(BEFORE_DELETE);
+    await world.nodes.query("truncate raftwork.inbox restart identity");
+    await world.write("b", ["start", "signal"]);
+    release();
+    await world.expectDelivered();
+  });
+
+  test("if it is a cancel, and another caller has started the next run", async () => {
+    const world = await InboxWorld.open();
+    const options = { workflowId: "a", ifRunning: "terminateExisting", ifClosed: "startNew" };
+    const start = () => world.call((node) => node.startWorkflow(list, null, options));
+    await start();
+    await world.insert("a", { cancel: {} });
+    await world.holdAt(BEFORE_DELETE);
+    await start();
+    await world.replaceLeader("n2");
+    await world.untilLeft();
+    await world.run(100);
+    const statusOf = (runNumber) =>
+      world.call(async (node) => (await node.getRun("a", { runNumber }).describe()).status);
+    expect([await statusOf(1), await statusOf(2)]).toEqual(["cancelled", "running"]);
   });
 
   test("if another row has the same signalId", async () => {
@@ -314,6 +341,35 @@ describe("a signal that is committed before a timeout", () => {
     expect(await world.call(results)).toEqual(["paid", "unpaid"]);
   });
 
+  test("comes first if it is a cancel, so that the step after a sleep does not run", async () => {
+    let isCharged = false;
+    const trial = defineWorkflow({ name: "trial", version: 1 }, async (ctx) => {
+      await ctx.sleep("1h");
+      await ctx.step("charge", () => (isCharged = true));
+    });
+    const world = await InboxWorld.open({ workflows: [trial] });
+    await world.call((node) => node.startWorkflow(trial, null, { workflowId: "a" }));
+    await world.run(100);
+    world.cluster.kill("n1");
+    await inbox().cancel(
+      {
+        query: (text, values) => world.nodes.query(text.replace('"raftwork"', "raftwork"), values),
+      },
+      "a",
+    );
+    await world.jump(7_200_000);
+    await world.nodes.query(
+      "update raftwork.inbox set created_at = created_at - interval '2 hours'",
+    );
+    const taken = world.holdAt({ when: "before", kind: "take" });
+    await world.start("n2", [trial]);
+    const release = await taken;
+    await world.run(1000);
+    release();
+    await world.untilLeft();
+    expect(isCharged).toBe(false);
+  });
+
   test.each(["a row that waits", "a locked table"])("does not stop it behind %s", async (cause) => {
     const world = await InboxWorld.open({ workflows: [order] });
     await world.call((node) => node.startWorkflow(order, null, { workflowId: "a" }));
@@ -385,6 +441,22 @@ test.each([
   },
 );
 
+test("polls that are slow on the server take a tenth of its time, and rows still pass", async () => {
+  const world = await withRows();
+  let polls = 0;
+  world.addRule(({ text, execute }) => {
+    if (!STATEMENTS.take.test(text)) return undefined;
+    polls += 1;
+    return execute().then((rows) => rows.map((row) => ({ ...row, readMs: 100 })));
+  });
+  for (const _ of range(50)) {
+    await world.write("a", ["signal"]);
+    await world.run(100);
+  }
+  expect(polls).toBeLessThanOrEqual(8);
+  await world.expectDelivered();
+});
+
 test("a leader does not spin if the table is dropped during a delivery", async () => {
   const world = await withRows();
   const release = await world.holdAt(BEFORE_DELETE);
@@ -403,13 +475,14 @@ test("a take leaves a row to a later leader that takes it while the statement ru
   const databaseOf = (client) => ({
     query: async (text, values) => (await client.query(text, values)).rows,
   });
-  const request = { machineTime: 1, exceptIds: [], bytesMax: 1000, bodyBytesMax: 1000 };
-  const take = (client, term) => new InboxTable(databaseOf(client)).take({ ...request, term });
-  await next.query(
-    `create schema raftwork; create table raftwork.cluster as select 1 as term; ${inboxSql("raftwork")}`,
-  );
+  const request = { machineTime: 1, inFlight: [], aheadIds: [], bytesMax: 99, bodyBytesMax: 99 };
+  const take = async (client, term) =>
+    (await new InboxTable(databaseOf(client)).take({ ...request, term })).rows;
+  // The view holds a statement after it has taken its snapshot, while the next leader has the lock.
+  await next.query(`create schema raftwork; create table terms as select 1 as term; ${inboxSql("raftwork")}
+    create view raftwork.cluster as select term from terms where pg_advisory_xact_lock(1) is not null`);
   await next.query("insert into raftwork.inbox (body) values ('{}')");
-  await next.query("begin; update raftwork.cluster set term = 2");
+  await next.query("begin; update terms set term = 2");
   expect(await take(next, 2)).toHaveLength(1);
   const taken = take(former, 1);
   await expect

@@ -1,73 +1,28 @@
 // Goal: a committed row has the effect of the same call on a node, and a row that cannot have it stays visible and holds up no other.
 // Method: runtimes in this process, on a real server.
-import { Pool } from "pg";
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { z } from "zod";
-import { defineWorkflow, signal, WorkflowRuntime } from "../../src/index.ts";
-import { inbox, postgresLog } from "../../src/postgres/index.ts";
-import { insideOf } from "../../src/runtime/workflow-runtime.ts";
+import { defineWorkflow, signal } from "../../src/index.ts";
+import { inbox } from "../../src/postgres/index.ts";
 import { TestInbox, TestRuntime } from "../../src/testing/index.ts";
 import { PostgresServer, query } from "../support/postgres.ts";
-import { recordingLogger } from "../support/recording-logger.ts";
 import { fullTest, range } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
+import { collect, deploymentAt, echo } from "./inbox-deployment.ts";
 
 const doubled = z.number().transform((value) => 2 * value);
-const echo = defineWorkflow({ name: "echo", version: 1 }, async (_ctx, input) => input);
 const double = defineWorkflow(
   { name: "double", version: 1, input: doubled, signals: { add: signal(doubled) } },
   async (ctx, input) => [input, await ctx.waitForSignal("add")],
 );
-/** Returns the payloads of `count` signals. */
-const collect = defineWorkflow({ name: "collect", version: 1 }, async (ctx, count) => {
-  const items = [];
-  while (items.length < count) items.push(await ctx.waitForSignal("item"));
-  return items;
-});
 
 let server: PostgresServer;
-let schemas = 0;
 beforeAll(async () => {
   server = await PostgresServer.start({ fsync: "off" });
 });
 afterAll(() => server[Symbol.asyncDispose]());
 
-/** Returns the tools for a cluster of its own, which has no node yet. */
-function deployment(url = server.url()) {
-  schemas += 1;
-  const schema = `app${schemas}`;
-  const pool = new Pool({ connectionString: url });
-  const [lines, nodes] = [[], []];
-  onTestFinished(async () => {
-    await Promise.all([pool.end(), ...nodes.map((node) => node.close())]);
-  });
-  const admin = () => insideOf(nodes.at(-1)).core.inbox;
-  const left = async () => {
-    const rows = await admin().list({}, { afterId: 0, limit: 1000 });
-    return rows.map(({ workflowId, status, error }) => `${workflowId} ${status} ${error?.code}`);
-  };
-  return {
-    schema,
-    pool,
-    lines,
-    admin,
-    jobs: inbox({ schema }),
-    open: async (workflows, { log, ...options } = {}) => {
-      const own = { log: postgresLog({ url, schema, lease: "2m", ...log }), workflows };
-      nodes.push(
-        await WorkflowRuntime.open({ ...own, logger: recordingLogger(lines), ...options }),
-      );
-      return nodes.at(-1);
-    },
-    insert: (workflowId, body) =>
-      pool.query(`insert into ${schema}.inbox (workflow_id, body) values ($1, $2)`, [
-        workflowId,
-        body,
-      ]),
-    expectLeft: (...rows) => expect.poll(left, EVENTUALLY).toEqual(rows),
-    result: (workflowId) => nodes.at(-1).getRun(workflowId).waitForCompletion(),
-  };
-}
+const deployment = (url = server.url()) => deploymentAt(url);
 
 describe("a committed row", () => {
   test("starts its run although no node was running, and one that is rolled back does not", async () => {
@@ -166,6 +121,42 @@ describe("a committed row", () => {
     await expectLeft();
     expect(await result("list")).toEqual(["a", "b"]);
     expect((await runtime.listRuns({ workflowName: "echo" })).runs).toHaveLength(1);
+  });
+});
+
+describe("a cancel", () => {
+  test("that is committed with its start, or after it, ends that run and no later one", async () => {
+    const { open, jobs, pool, insert, expectLeft, result } = deployment();
+    await (await open([])).close();
+    await jobs.startWorkflow(pool, collect, 1, { workflowId: "a" });
+    await jobs.cancel(pool, "a", { reason: "ordered twice" });
+    const signal = { name: "item", payload: "second" };
+    await jobs.startWorkflow(pool, collect, 1, { workflowId: "a", ifClosed: "startNew", signal });
+    await jobs.startWorkflow(pool, collect, 1, { workflowId: "b", startDelay: "1h" });
+    await insert("b", { cancel: { reason: null } });
+    const runtime = await open([collect]);
+    await expectLeft();
+    expect(await result("a")).toEqual(["second"]);
+    for (const id of ["a", "b"]) {
+      const run = runtime.getRun(id, { runNumber: 1 });
+      await expect(run.waitForCompletion()).rejects.toThrow("was cancelled");
+    }
+  });
+
+  test("does nothing to an ended run, and is refused without a run or with a wrong body", async () => {
+    const { open, jobs, pool, insert, expectLeft, result } = deployment();
+    const runtime = await open([echo]);
+    await runtime.runWorkflow(echo, 1, { workflowId: "ended" });
+    await jobs.cancel(pool, "ended");
+    await jobs.cancel(pool, "none");
+    const bodies = [{ cancel: true }, { cancel: { why: "" } }, { cancel: {}, workflow: "echo" }];
+    for (const body of bodies) await insert("ended", body);
+    await insert(null, { cancel: {} });
+    await expectLeft(
+      "none refused ERR_WORKFLOW_NOT_FOUND",
+      ...["ended", "ended", "ended", null].map((id) => `${id} refused ERR_INVALID_ARGUMENT`),
+    );
+    expect(await result("ended")).toBe(1);
   });
 });
 

@@ -1,4 +1,4 @@
-// Goal: a release without the inbox runs beside its table, and rows wait until that release has gone. Method: three real processes.
+// Goal: a release runs beside rows that it cannot deliver, and they wait until a newer node can. Method: three real processes.
 import { Pool } from "pg";
 import { inbox } from "raftwork/postgres";
 import { expect, onTestFinished, test } from "vitest";
@@ -47,4 +47,41 @@ test("rows wait while a node of 8cdeda75 is a member, and are then delivered onc
   await expect.poll(rows).toEqual([]);
   expect(await call("run", "ada", "waitForCompletion")).toEqual(["first", "second"]);
   expect(await call("count", { workflowName: "account" })).toBe(1);
+});
+
+test("a leader of 208ca5eb keeps a cancel and the rows behind it, and a newer one delivers them in order", async () => {
+  const server = await PostgresServer.start({ fsync: "off" });
+  onTestFinished(() => server[Symbol.asyncDispose]());
+  const url = await server.createDatabase();
+  const cluster = await MixedCluster.open("208ca5eb", url);
+  const pool = new Pool({ connectionString: url });
+  onTestFinished(() => pool.end());
+  const call = (...args: [string, ...unknown[]]) => cluster.callWithRetry("amber", ...args);
+  const left = async () =>
+    (
+      await pool.query("select workflow_id || ' ' || status as row from raftwork.inbox order by id")
+    ).rows.map(({ row }) => row);
+  const lead = async (nodeId: string) => {
+    while ((await cluster.leader()) !== nodeId) await call("transferLeadership", nodeId);
+  };
+
+  await cluster.replace("amber", "current");
+  await lead("cedar");
+  const jobs = inbox();
+  await jobs.startWorkflow(pool, "account", null, { workflowId: "ada" });
+  await jobs.cancel(pool, "ada", { reason: "opened twice" });
+  const signal = { name: "book", payload: "first" };
+  await jobs.startWorkflow(pool, "account", null, {
+    workflowId: "ada",
+    ifClosed: "startNew",
+    signal,
+  });
+  await jobs.signal(pool, "ada", "book", "close");
+  await jobs.startWorkflow(pool, "missing", null, { workflowId: "later" });
+  await expect.poll(left).toEqual(["ada waiting", "ada waiting", "ada waiting", "later waiting"]);
+
+  await lead("amber");
+  await expect.poll(left).toEqual(["later waiting"]);
+  expect(await call("run", "ada", "waitForCompletion")).toEqual(["first"]);
+  expect(await call("count", { workflowName: "account", status: "cancelled" })).toBe(1);
 });

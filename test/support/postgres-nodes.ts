@@ -240,6 +240,7 @@ export class PostgresNodes extends MemoryNodes {
     }
     const statement = text
       .replaceAll("raftwork.", `${this.#schema}.`)
+      .replaceAll("clock_timestamp() - statement_timestamp()", "interval '0'")
       // The hour until a deleted history is erased includes the time that the clock skips.
       .replaceAll("now()", text.includes("deleted_at") ? "clock_timestamp()" : NOW)
       .replaceAll("clock_timestamp()", `to_timestamp(${this.#scheduler.wallMs() / 1000})`);

@@ -1,11 +1,13 @@
 /** Planted bugs in the safeguards by which the inbox delivers each row once and in order. */
 import { type Mutant, mutant } from "./mutant.ts";
 
+const BULKS = "src/postgres/inbox-bulks.ts";
 const CALL = "src/postgres/inbox-call.ts";
 const DRAIN = "src/postgres/inbox-drain.ts";
 const TABLE = "src/postgres/inbox-table.ts";
 
 const named = (name: string) => ({ file: "test/postgres/inbox-safeguards", name });
+const shared = (name: string) => ({ file: "test/postgres/inbox-shared-database", name });
 
 export const INBOX_MUTANTS: readonly Mutant[] = [
   mutant("inbox: no request id", "the next leader repeats a start", {
@@ -100,8 +102,8 @@ export const INBOX_MUTANTS: readonly Mutant[] = [
   }),
   mutant("inbox: put back in any term", "a delivered row is refused", {
     file: TABLE,
-    original: "and term = $1",
-    replacement: "and term >= $1",
+    original: '"term = $1 and',
+    replacement: '"term >= $1 and',
     test: named("by the late %s of a former leader with a stricter schema"),
   }),
   mutant("inbox: put back twice", "a repeated statement refuses a waiting row", {
@@ -142,8 +144,8 @@ export const INBOX_MUTANTS: readonly Mutant[] = [
   }),
   mutant("inbox: waiting row ignored", "a later batch overtakes a row", {
     file: DRAIN,
-    original: "waiting?.get(key)",
-    replacement: "undefined",
+    original: "(waiting.get(key) ?? Infinity)",
+    replacement: "Infinity",
     test: named("while its workflow is missing"),
   }),
   mutant("inbox: batch not blocked", "a row overtakes one of its batch", {
@@ -172,8 +174,8 @@ export const INBOX_MUTANTS: readonly Mutant[] = [
   }),
   mutant("inbox: next row not woken", "each row waits for a minute", {
     file: DRAIN,
-    original: "this.#settledKeys.add(",
-    replacement: "void (",
+    original: "      this.#settledKeys.add(key);",
+    replacement: "",
     test: named("while its workflow is missing"),
   }),
   mutant("inbox: first rows not woken", "a row waits for one that is gone", {
@@ -181,5 +183,23 @@ export const INBOX_MUTANTS: readonly Mutant[] = [
     original: "await table.wakeFirsts()",
     replacement: "void 0",
     test: named("if the leader dies after deleting its predecessor"),
+  }),
+  mutant("inbox: deleted by its id", "a row that reuses the id is lost", {
+    file: TABLE,
+    original: '(select unnest($2::uuid[]))) is true"',
+    replacement: '(select unnest($2::uuid[]))) is not null"',
+    test: named("if the table is truncated during a delivery, so that the row gets a used id"),
+  }),
+  mutant("inbox: locked row ignored", "a row overtakes one that is locked", {
+    file: DRAIN,
+    original: "if (key !== null) waiting.set(",
+    replacement: "if (false) waiting.set(",
+    test: shared("if it is $state, and its deletion ends with $end"),
+  }),
+  mutant("inbox: bulk not searched", "a signal overtakes its start in a bulk", {
+    file: BULKS,
+    original: "free.delete(id)",
+    replacement: "void id",
+    test: shared("other rows pass in their order, unless the bulk has their workflow id"),
   }),
 ];
