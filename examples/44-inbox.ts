@@ -1,6 +1,6 @@
 /**
- * Takes two orders while no worker runs. Each is a transaction that stores the order and starts its shipment; the second is rolled back.
- * A worker then starts, and ships only the first.
+ * Takes three orders while no worker runs. Each is a transaction that stores the order and starts its shipment. One is rolled back, and
+ * one is cancelled afterwards. A worker then starts, and ships only the third.
  *
  *   DATABASE_URL=postgres://user:password@localhost/shop npx tsx examples/44-inbox.ts
  *
@@ -17,6 +17,7 @@ if (!url) {
 }
 
 const ship = defineWorkflow({ name: "ship", version: 1 }, async (ctx, item: string) => {
+  await ctx.sleep("1s"); // the customer may still withdraw
   await ctx.step("ship", () => console.log(`shipped the ${item}`));
 });
 
@@ -32,24 +33,29 @@ await pool.query(
   "create table if not exists example_orders (item text, count integer check (count > 0))",
 );
 
-async function placeOrder(item: string, count: number): Promise<void> {
+async function placeOrder(item: string, count: number): Promise<string | null> {
   const tx = await pool.connect();
   try {
     await tx.query("begin");
-    await jobs.startWorkflow(tx, ship, item);
+    const { workflowId } = await jobs.startWorkflow(tx, ship, item);
     await tx.query("insert into example_orders values ($1, $2)", [item, count]);
     await tx.query("commit");
     console.log(`ordered the ${item}`);
+    return workflowId;
   } catch {
     await tx.query("rollback");
     console.log(`refused the ${item}`);
+    return null;
   } finally {
     tx.release();
   }
 }
 
-await placeOrder("lamp", 1);
 await placeOrder("chair", 0);
+const rug = await placeOrder("rug", 1);
+// Its run does not exist yet. The cancel waits in the inbox, behind the start.
+if (rug !== null) await jobs.cancel(pool, rug, { reason: "the customer has withdrawn" });
+await placeOrder("lamp", 1);
 await pool.end();
 
 // The worker.

@@ -8,6 +8,8 @@ const shared = {
   listen_timeout: 60_000,
   // Must be above `requestDrainMs` plus `drain`. By default, PM2 kills after 1.6 s.
   kill_timeout: 35_000,
+  // By default, PM2 also sends its signal to the programs that steps have started.
+  treekill: false,
 };
 
 module.exports = {

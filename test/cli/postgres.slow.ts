@@ -196,8 +196,8 @@ test("example 27 books each payment once, however often it runs", async () => {
 test("example 44 ships only the order that was committed", async () => {
   const env = { DATABASE_URL: await server.createDatabase() };
   const ended = await launch(["--import", "tsx", "examples/44-inbox.ts"], env).ended;
-  expect(ended).toEqual(endedWith(0, "refused the chair\nshipped the lamp"));
-  expect(ended).not.toEqual(endedWith(0, "shipped the chair"));
+  expect(ended).toEqual(endedWith(0, "ordered the rug\nordered the lamp\nshipped the lamp"));
+  expect(ended.output).not.toMatch(/shipped the (chair|rug)/);
 });
 
 test("example 46 finds a failed order with SQL, and repairs it without a second charge", async () => {

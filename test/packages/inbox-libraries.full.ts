@@ -13,6 +13,7 @@ import { Project } from "./project.ts";
 
 const TEXT = "it's $1 ? \\ \0 é";
 const PROGRAM = `
+import { PrismaPg } from "@prisma/adapter-pg";
 import { sql as drizzleSql } from "drizzle-orm";
 import { drizzle } from "drizzle-orm/node-postgres";
 import knex from "knex";
@@ -22,6 +23,7 @@ import postgres from "postgres";
 import { type InboxTransaction, inbox } from "raftwork/postgres";
 import { Sequelize } from "sequelize";
 import { DataSource } from "typeorm";
+import { PrismaClient } from "./prisma/index.js";
 
 const url = process.argv[2];
 const pool = new Pool({ connectionString: url });
@@ -30,6 +32,7 @@ const builder = knex({ client: "pg", connection: url });
 const sequelize = new Sequelize(url);
 const tagged = postgres(url);
 const kysely = new Kysely({ dialect: new PostgresDialect({ pool }) });
+const prisma = new PrismaClient({ adapter: new PrismaPg({ connectionString: url }) });
 const libraries: Record<string, (use: (tx: InboxTransaction) => Promise<void>) => Promise<unknown>> = {
   pg: async (use) => {
     const tx = await pool.connect();
@@ -40,29 +43,50 @@ const libraries: Record<string, (use: (tx: InboxTransaction) => Promise<void>) =
   drizzle: (use) => drizzle(pool).transaction((tx) => use((...a) => tx.execute(drizzleSql(...a)))),
   kysely: (use) => kysely.transaction().execute((tx) => use((...a) => sql(...a).execute(tx))),
   knex: (use) => builder.transaction((tx) => use((text, ...a) => tx.raw(text.join("?"), a))),
+  prisma: (use) => prisma.$transaction((tx) => use((...a) => tx.$executeRaw(...a))),
   sequelize: (use) => sequelize.transaction((transaction) => use({ query: (text, bind) => sequelize.query(text, { bind, transaction }) })),
   typeorm: (use) => source.transaction(use),
   postgres: (use) => tagged.begin(use),
 };
 for (const [name, transaction] of Object.entries(libraries)) {
   const write = async (tx: InboxTransaction, workflowId: string) => {
-    await inbox().startWorkflow(tx, "echo", null, { workflowId });
-    await inbox().signal(tx, workflowId, "say", ${JSON.stringify(TEXT)});
+    await Promise.all([
+      inbox().startWorkflow(tx, "echo", null, { workflowId }),
+      inbox().signal(tx, workflowId, "say", ${JSON.stringify(TEXT)}),
+    ]);
   };
   await transaction((tx) => write(tx, name));
   await transaction((tx) => write(tx, name + " undone").then(() => Promise.reject(new Error("undo")))).catch((error) => {
     if (error.message !== "undo") throw error;
   });
+  await transaction(async (tx) => {
+    await Promise.all([inbox().signal(tx, "", "say"), inbox().startWorkflows(tx, "echo", [{ workflowId: name + " invalid" }, {}])]);
+  }).catch((error) => {
+    if (error.code !== "ERR_INVALID_ARGUMENT") throw error;
+  });
 }
-await Promise.all([pool.end(), source.destroy(), tagged.end(), builder.destroy(), sequelize.close()]);
+await Promise.all([pool.end(), source.destroy(), tagged.end(), builder.destroy(), sequelize.close(), prisma.$disconnect()]);
 `;
+const PRISMA_SCHEMA = `
+generator client {
+  provider = "prisma-client-js"
+  output = "./prisma"
+}
+datasource db {
+  provider = "postgresql"
+}`;
 const echo = defineWorkflow({ name: "echo", version: 1 }, async (ctx) => ctx.waitForSignal("say"));
 
 test("each library starts and signals a run only if it commits", async () => {
   const project = await Project.install(
+    // Prisma's install script downloads a program from its vendor.
+    "--ignore-scripts",
     "@types/node@20.19.43",
     "@types/pg@8.23.1",
     "pg@8.23.1",
+    "prisma@7.10.1",
+    "@prisma/adapter-pg@7.10.1",
+    "@prisma/client@7.10.1",
     "drizzle-orm@0.45.4",
     "knex@3.3.0",
     "sequelize@6.37.8",
@@ -81,7 +105,13 @@ test("each library starts and signals a run only if it commits", async () => {
     "grant usage on schema raftwork to web; grant insert (workflow_id, body) on raftwork.inbox to web",
   );
 
-  await project.write({ "web.mts": PROGRAM });
+  await project.write({ "web.mts": PROGRAM, "schema.prisma": PRISMA_SCHEMA });
+  // Prisma would download the program for its migrations, and ask its vendor for the newest version.
+  Object.assign(project.variables, {
+    PRISMA_SCHEMA_ENGINE_BINARY: "/bin/true",
+    CHECKPOINT_DISABLE: "1",
+  });
+  await project.run("prisma", "generate");
   const compiler = join(root, "node_modules/typescript-native/bin/tsc");
   const flags = ["--strict", "--skipLibCheck", "--module", "nodenext", "--types", "node"];
   await project.run(process.execPath, compiler, ...flags, "web.mts");
@@ -106,6 +136,7 @@ test("each library starts and signals a run only if it commits", async () => {
     "kysely",
     "pg",
     "postgres",
+    "prisma",
     "psql",
     "sequelize",
     "typeorm",

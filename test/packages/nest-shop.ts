@@ -56,6 +56,7 @@ export class Shop {
       PORT: String(await reservePort()),
       DASHBOARD_PORT: String(await reservePort()),
       PM2_HOME: join(this.project.folder, "pm2"),
+      PM2_DISABLE_VERSION_CHECK: "true",
       NO_COLOR: "1",
     });
   }

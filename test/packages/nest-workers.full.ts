@@ -253,6 +253,29 @@ describe.each(["npm", "pnpm"] as const)("installed with %s", (manager) => {
     expect(JSON.parse(await pm2("jlist"))).toEqual([]);
   });
 
+  test("a reload lets the program that a step has started finish", async () => {
+    onTestFinished(() => pm2("kill"));
+    const program = `require("node:util").promisify(require("node:child_process").execFile)`;
+    await shop.edit(
+      "src/services.ts",
+      "await setTimeout(500)",
+      `const ended = ${program}("sh", ["-c", "until [ -e released ]; do sleep 0.1; done"]);
+      this.logger.log("started by " + process.pid);
+      await ended.finally(() => setTimeout(0))`,
+    );
+    await shop.manage("start");
+    await shop.order();
+    await expect.poll(() => shop.logs(), PATIENT).toContain("started by");
+    const [, pid] = /started by (\d+)/.exec(await shop.logs());
+    const reloaded = pm2("reload", "orders-worker");
+    // PM2 logs the state of a process to which it has sent the signal.
+    await expect.poll(() => shop.read("pm2/pm2.log"), PATIENT).toContain(`pid=${pid} msg=`);
+    await shop.project.write({ released: "" });
+    await reloaded;
+    await shop.expectAllShipped();
+    expect(count(await shop.logs(), "charging order")).toBe(1);
+  });
+
   testGracefulStop();
 
   test("in watch mode, a long step ends once and its run continues with the edited code", async () => {
