@@ -1,6 +1,7 @@
 /**
  * `--inbox N --postgres URL`: the time from a commit to the first step, and the rate of rows, before and after N rows wait for a workflow
- * and N more for an earlier row. The table's statistics are left as they fall. The schema is dropped at the end.
+ * and N more for an earlier row. Then that time behind a bulk of N, and while an old snapshot keeps N delivered rows. The table's
+ * statistics are left as they fall. The schema is dropped at the end.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { Pool } from "pg";
@@ -13,6 +14,11 @@ const [JOBS, PASSES] = [10_000, 4];
 let stepped = (): void => {};
 const define = (name: string) =>
   defineWorkflow({ name, version: 1 }, async (ctx) => ctx.step("work", () => stepped()));
+
+let mails = 0;
+const mail = defineWorkflow({ name: "mail", version: 1 }, async (ctx) =>
+  ctx.step("send", () => void (mails -= 1)),
+);
 
 /** Returns the time from the end of `cause` until `count` steps have run, in ms. */
 async function timeOfSteps(count: number, cause: () => unknown): Promise<number> {
@@ -42,7 +48,7 @@ export async function measureInbox(rows: number, url: string | undefined): Promi
   const open = (): Promise<WorkflowRuntime> =>
     WorkflowRuntime.open({
       log: postgresLog({ url, schema }),
-      workflows: [define("job")],
+      workflows: [define("job"), mail],
       logLevel: "error",
     });
   /** The pauses are spread over half a second, so that the rows meet every phase of the polling. */
@@ -63,6 +69,36 @@ export async function measureInbox(rows: number, url: string | undefined): Promi
       totalMs += await timeOfSteps(JOBS, () => insert("job", JOBS));
     add(`${name}_rate`, (1000 * PASSES * JOBS) / totalMs, "runs/s");
   };
+  /** Inserts single rows for as long as a bulk is being delivered. */
+  const behindBulk = async (): Promise<void> => {
+    await insert("mail", (mails = rows));
+    const times: number[] = [];
+    // oxlint-disable-next-line no-unmodified-loop-condition -- the steps count it down
+    while (mails > 0) {
+      times.push(await timeOfSteps(1, () => insert("job", 1)));
+      await delay(100);
+    }
+    add(
+      "behind_bulk_median",
+      times.sort((one, other) => one - other)[times.length >> 1] ?? 0,
+      "ms",
+    );
+    add("behind_bulk_max", Math.max(...times), "ms");
+  };
+  const besideSnapshot = async (): Promise<void> => {
+    const dump = await pool.connect();
+    try {
+      await dump.query("begin isolation level repeatable read; select");
+      add(
+        "snapshot_rate",
+        (1000 * rows) / (await timeOfSteps(rows, () => insert("job", rows))),
+        "runs/s",
+      );
+      await latency("snapshot", 100);
+    } finally {
+      dump.release(true);
+    }
+  };
   try {
     await latency("idle", 100, open);
     await using runtime = await open();
@@ -71,10 +107,16 @@ export async function measureInbox(rows: number, url: string | undefined): Promi
     await latency("quiet", 1100);
     await insert("missing", rows, "one-id");
     await insert("late", rows);
+    const from = performance.now();
     add("behind_both_inserts", await timeOfSteps(1, () => insert("job", 1)), "ms");
+    const ready = `select from ${schema}.inbox where status = 'ready' order by id + 0 limit 1`;
+    while ((await pool.query(ready)).rowCount !== 0) await delay(200);
+    add("both_inserts_waiting", performance.now() - from, "ms");
     await speed("beside_waiting");
     const deployedMs = await timeOfSteps(rows, () => runtime.registerWorkflow(define("late")));
     add("deployed_rate", (1000 * rows) / deployedMs, "runs/s");
+    await behindBulk();
+    await besideSnapshot();
     return figures;
   } finally {
     await pool.query(`drop schema if exists ${schema} cascade`);
