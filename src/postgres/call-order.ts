@@ -2,60 +2,65 @@
  * Keeps the calls of the inbox on one transaction in the order in which they were made.
  *
  * A statement that follows a rollback on the same connection commits by itself. So a call hands its statement to the transaction before it
- * returns, as a plain query does. Only an asynchronous schema prevents that. Its call then holds back the later calls, and no call rejects
- * until all of them have sent their statements, because the caller answers a rejection with the rollback.
+ * returns, as a plain query does. Only an asynchronous schema prevents that, and then two things wait for its call:
+ * - Later calls on the same `tx` that are made together with it, or have one of its workflow ids. No other call does, because `tx` may be
+ *   a pool or a wrapper that unrelated requests share, and a statement that is held back can miss its own rollback.
+ * - Rejections, because the caller answers them with the rollback. That is always safe, so it includes calls that are made together on
+ *   another `tx`, which may be a new wrapper of the same transaction.
  */
 
-/** For a transaction, or for calls that were made together: resolves when the last call that had to wait has had its turn. */
-const lastTurns = new WeakMap<object, Promise<unknown>>();
-/** Stands for the calls that are being made together, as in one `Promise.all`. Each of them may wrap the transaction in a new function. */
-let together: object | null = null;
+/** Some calls. A call's *turn* ends when it has handed over its statement, or has failed before that. */
+interface Calls {
+  /** Resolves when all of their turns so far have ended. */
+  all: Promise<void>;
+}
 
-/** Calls `prepare` at once, and `send` with its result as soon as the earlier calls allow it. Resolves with that result after `send`. */
-export async function inCallOrder<T>(
-  tx: object,
-  prepare: () => T | Promise<T>,
-  send: (prepared: T) => Promise<void>,
-): Promise<T> {
-  const keys = keysOf(tx);
+interface CallsOfTransaction extends Calls {
+  /** The last turn that has not ended, by workflow id and by the calls that were made together. */
+  readonly last: Map<unknown, Promise<void>>;
+}
+
+/** A call of the inbox. */
+interface Call<T> {
+  /** The workflow ids that the caller has chosen. */
+  readonly ids: readonly unknown[];
+  /** Returns a promise only if a schema is asynchronous. */
+  readonly prepare: () => T | Promise<T>;
+  readonly send: (prepared: T) => Promise<void>;
+}
+
+const NONE = Promise.resolve();
+const byTransaction = new WeakMap<object, CallsOfTransaction>();
+/** The calls that are being made without an `await` between them, as in one `Promise.all`. */
+let current: Calls | null = null;
+
+/** Prepares a call at once, and sends it as soon as the earlier calls allow. Resolves with what was prepared, after the answer. */
+export async function inCallOrder<T>(tx: object, { ids, prepare, send }: Call<T>): Promise<T> {
+  if (current === null) queueMicrotask(() => (current = null));
+  const together = (current ??= { all: NONE });
+  const own = byTransaction.get(tx) ?? { all: NONE, last: new Map<unknown, Promise<void>>() };
+  byTransaction.set(tx, own);
+  const keys = [together, ...ids.filter((id) => id !== undefined)];
+  const earlier = keys.flatMap((key) => own.last.get(key) ?? []);
   try {
-    const isFirst = !keys.some((key) => lastTurns.has(key));
-    const prepared = isFirst ? prepare() : new Promise<T>((resolve) => resolve(prepare()));
-    const { sent } =
-      prepared instanceof Promise
-        ? await inTurn(keys, prepared, (value) => ({ sent: send(value) }))
-        : { sent: send(prepared) };
-    await sent;
-    return await prepared;
+    const prepared =
+      earlier.length === 0 ? prepare() : new Promise<T>((resolve) => resolve(prepare()));
+    if (!(prepared instanceof Promise)) return await send(prepared).then(() => prepared);
+    const handedOver = Promise.allSettled([prepared, ...earlier])
+      .then(() => prepared)
+      .then((value) => ({ value, answer: send(value) }));
+    const end = (): void => {
+      for (const key of keys) if (own.last.get(key) === turn) own.last.delete(key);
+    };
+    const turn = handedOver.then(end, end);
+    for (const key of keys) own.last.set(key, turn);
+    for (const calls of [own, together]) calls.all = calls.all.then(() => turn);
+    const { value, answer } = await handedOver;
+    return await answer.then(() => value);
   } catch (error) {
     // The calls that follow in the same `Promise.all` may not have been made yet.
-    await Promise.resolve();
-    await inTurn(keys, Promise.resolve(), ignore);
+    await NONE;
+    await Promise.all([own.all, together.all]);
     throw error;
   }
 }
-
-function keysOf(tx: object): object[] {
-  if (together === null) queueMicrotask(() => (together = null));
-  together ??= {};
-  // A pool of `pg` serves unrelated requests, which must not wait for each other's schemas.
-  return "totalCount" in tx ? [together] : [together, tx];
-}
-
-/** Calls `use` with a value after the earlier turns. Later turns wait for this one, also if the value rejects. */
-function inTurn<T, R>(
-  keys: readonly object[],
-  value: Promise<T>,
-  use: (value: T) => R,
-): Promise<R> {
-  const earlier = keys.map((key) => lastTurns.get(key) ?? Promise.resolve());
-  const result = Promise.allSettled([value, ...earlier]).then(() => value.then(use));
-  const end = (): void => {
-    for (const key of keys) if (lastTurns.get(key) === turn) lastTurns.delete(key);
-  };
-  const turn = result.then(end, end);
-  for (const key of keys) lastTurns.set(key, turn);
-  return result;
-}
-
-function ignore(): void {}

@@ -134,21 +134,22 @@ export function inbox(options?: InboxOptions): Inbox {
   const schema = checkSchema("inbox.schema", given.schema);
   const interceptors = checkInterceptors("inbox.interceptors", given.interceptors);
   const settings = { schema, interceptors, limitBytes };
-  const insert = async (tx: InboxTransaction, rows: () => Eventually<Row[]>): Promise<Row[]> =>
-    inCallOrder(tx, rows, inserter(tx, schema));
+  const insert = (tx: InboxTransaction, ids: unknown[], prepare: () => Eventually<Row[]>) =>
+    inCallOrder(tx, { ids, prepare, send: inserter(tx, schema) });
   return {
     startWorkflow: async (tx, workflow, ...[input, start]: unknown[]) => {
-      const [row] = await insert(tx, () =>
+      const [row] = await insert(tx, [idOf(start)], () =>
         once(startRow(workflow, input, start as StartInput, settings), (one) => [one]),
       );
       return { workflowId: (row as Row).workflowId };
     },
     startWorkflows: async (tx, workflow, starts) => {
-      const rows = await insert(tx, () => startRows(workflow, starts, settings));
+      const ids = Array.isArray(starts) ? starts.map(idOf) : [];
+      const rows = await insert(tx, ids, () => startRows(workflow, starts, settings));
       return rows.map(({ workflowId }) => ({ workflowId }));
     },
     signal: async (tx, workflowId, ...[name, payload, more]) => {
-      await insert(tx, () => {
+      await insert(tx, [workflowId], () => {
         assertWellFormed(workflowId, "signal: workflowId");
         const { signalId } = optionsObject("signal", more, { known: ["signalId"] });
         const checks = { call: "signal", workflowName: "", definition: undefined, limitBytes };
@@ -160,7 +161,7 @@ export function inbox(options?: InboxOptions): Inbox {
       });
     },
     cancel: async (tx, workflowId, more) => {
-      await insert(tx, () => {
+      await insert(tx, [workflowId], () => {
         assertWellFormed(workflowId, "cancel: workflowId");
         const { reason = "" } = optionsObject("cancel", more, { known: ["reason"] });
         if (reason !== "") assertWellFormed(reason, "cancel.reason");
@@ -168,6 +169,11 @@ export function inbox(options?: InboxOptions): Inbox {
       });
     },
   };
+}
+
+/** Returns the workflow id in options that have not been checked. */
+function idOf(options: unknown): unknown {
+  return (options as StartOptions | null | undefined)?.workflowId;
 }
 
 /** Calls `use` before it returns, unless the value is a promise. */

@@ -122,37 +122,58 @@ describe("calls on one transaction", () => {
     await call;
   });
 
+  const TRIPLES = names.flatMap((a) => names.flatMap((b) => names.map((c) => [a, b, c])));
+  const placesOf = (three, isInvalid) =>
+    three.flatMap((name, at) => (name.startsWith("invalid") === isInvalid ? [`${at}`] : []));
+
   test.each([
     { way: "the transaction", wrap: (tx) => tx },
-    { way: "a new function each", wrap: (tx) => (text, lines) => tx.query(text, [lines]) },
     {
       way: "a tag whose statement starts when it is awaited",
       // oxlint-disable-next-line unicorn/no-thenable -- as in Drizzle, Knex and postgres.js
       wrap: (tx) => (text, lines) => ({ then: (resolve) => resolve(tx.query(text, [lines])) }),
     },
   ])("insert in order, and before any of them rejects, given $way", async ({ wrap }) => {
-    for (const three of names.flatMap((a) => names.flatMap((b) => names.map((c) => [a, b, c])))) {
+    for (const three of TRIPLES) {
       const [tx, rejected] = [connection(), []];
-      const calls = three.map((name, at) => CALLS[name](wrap(tx), `${at}`));
+      const wrapped = wrap(tx);
+      const calls = three.map((name, at) => CALLS[name](wrapped, `${at}`));
       for (const [at, call] of calls.entries()) call.catch(() => rejected.push(`${at}`));
       await Promise.all(calls).catch(() => null);
-      const ids = (isInvalid) =>
-        three.flatMap((name, at) => (name.startsWith("invalid") === isInvalid ? [`${at}`] : []));
-      expect(tx.sent, three.join()).toEqual(ids(false));
+      expect(tx.sent, three.join()).toEqual(placesOf(three, false));
       await Promise.allSettled(calls);
-      expect(rejected, three.join()).toEqual(ids(true));
+      expect(rejected, three.join()).toEqual(placesOf(three, true));
     }
   });
 
-  test.each([
-    { tx: "a transaction", more: {}, order: ["a", "b"] },
-    { tx: "a pool, which unrelated requests share", more: { totalCount: 1 }, order: ["b", "a"] },
-  ])("that are made one after the other on $tx", async ({ more, order: expected }) => {
-    const tx = { ...connection(), ...more };
-    const first = CALLS.slowStart(tx, "a");
-    await Promise.resolve();
-    await Promise.all([first, CALLS.signal(tx, "b")]);
-    expect(tx.sent).toEqual(expected);
+  test("insert before any of them rejects, also if each has its own wrapper", async () => {
+    for (const three of TRIPLES) {
+      const tx = connection();
+      await Promise.all(three.map((name, at) => CALLS[name]({ ...tx }, `${at}`))).catch(() => null);
+      expect(tx.sent.toSorted(), three.join()).toEqual(placesOf(three, false));
+    }
+  });
+
+  test.each(["slowStart", "slowStarts"])(
+    "that follow a %s later wait if they have its id",
+    async (name) => {
+      const tx = connection();
+      const first = CALLS[name](tx, "a");
+      await Promise.resolve();
+      const later = [CALLS.signal(tx, "b"), CALLS.signal(tx, "a")];
+      // The transaction may be a pool, on which an unrelated request makes the first of them.
+      expect(tx.sent).toEqual(["b"]);
+      await expect(CALLS.invalid(tx)).rejects.toThrow();
+      expect(tx.sent).toEqual(["b", "a", "a"]);
+      await Promise.all([first, ...later]);
+    },
+  );
+
+  test("hold back no call on another transaction, whose rollback would not wait", async () => {
+    const [one, other] = [connection(), connection()];
+    const calls = [CALLS.slowStart(one, "a"), CALLS.signal(other, "a")];
+    expect(other.sent).toEqual(["a"]);
+    await Promise.all(calls);
   });
 });
 
