@@ -9,7 +9,7 @@
 import type { Scheduler } from "../util/scheduler.ts";
 import { BATCH_ROWS, type InboxTable, READY_IN_WINDOW } from "./inbox-table.ts";
 
-/** A transaction with more rows than this is a bulk. */
+/** A transaction with more rows or writes than this is a bulk. */
 const BULK_ROWS = 100;
 /** A search ends when it has found this many rows outside bulks. */
 const FOUND_ROWS_MAX = 10 * BATCH_ROWS;
@@ -18,12 +18,16 @@ const PAUSE_FACTOR = 4;
 
 /** Only Node parses a body, so SQL can only tell that it may have the workflow id. A long body is not read. */
 const MAY_HIDE_ID = `workflow_id is null and (bytes > 2000 or strpos(body::text, '"workflowId"') > 0)`;
-/** `xmin` is the transaction that has inserted a row, until a leader takes it. A debounce by key orders rows that have no workflow id. */
-const FIND = `with page as (select id, case when taken_at is null then xmin::text end as writer from raftwork.inbox
-    where ${READY_IN_WINDOW} and (taken_at is null or term <> $3)),
-  bulks as (select writer, max(id) as last from page where writer is not null group by 1 having count(*) > ${BULK_ROWS} or writer = any($4))
-  select array(select writer from bulks) as bulks, (select max(last)::float8 from bulks) as "lastBulkId",
-    array(select id::text from raftwork.inbox where id = any(array(select id from page where (writer in (select writer from bulks)) is not true))
+/**
+ * Until a leader takes a row, `xmin` is the transaction or the savepoint that has inserted it, and `cmin` counts the writes of the whole
+ * transaction before it. A debounce by key orders rows that have no workflow id.
+ */
+const FIND = `with page as (select id, case when taken_at is null then xmin::text end as writer, cmin::text::bigint > ${BULK_ROWS} as is_late
+    from raftwork.inbox where ${READY_IN_WINDOW} and (taken_at is null or term <> $3)),
+  bulks as (select writer from page where writer is not null group by 1 having count(*) > ${BULK_ROWS} or writer = any($4)),
+  sorted as (select id, is_late or (writer in (select writer from bulks)) is true as is_bulk from page)
+  select array(select writer from bulks) as bulks, (select max(id)::float8 from sorted where is_bulk) as "lastBulkId",
+    array(select id::text from raftwork.inbox where id = any(array(select id from sorted where not is_bulk))
       and not (${MAY_HIDE_ID} or workflow_id is null and strpos(body::text, '"debounce"') > 0) order by id + 0) as ids`;
 /** With `is true`, the planner hashes a subquery instead of joining it row by row. */
 const HELD_BACK = `with found as (select id, workflow_id from raftwork.inbox where id = any($3::bigint[])),

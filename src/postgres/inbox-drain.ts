@@ -57,7 +57,7 @@ const POLLS = [
 const [CHECK_MS, CHECK_FACTOR] = [5000, 9];
 /** A ready row of this age shows a backlog, in ms. */
 const BACKLOG_MS = 1000;
-/** Interval of equal warnings, and of the search for rows whose predecessor an application has deleted, in ms. */
+/** Interval of equal warnings, and of the search for what is easily missed, such as a row whose predecessor an application has deleted, in ms. */
 const RARELY_MS = 60_000;
 /** Limits on the rows that are taken and not settled. The bytes are a share of `inFlightBytesMax`. */
 const TAKEN_ROWS_MAX = 4 * BATCH_ROWS;
@@ -270,7 +270,8 @@ class TermDrain {
         this.#warn({}, "the rows of the inbox wait until all members are upgraded");
       return false;
     }
-    if (this.#isDue("repair")) {
+    if (this.#isDue("search")) {
+      this.#bulks.reset();
       await table.advanceSequence();
       if (hasWaiting) await table.wakeFirsts();
     }
@@ -283,7 +284,6 @@ class TermDrain {
     }
     for (const key of this.#lockedKeys) this.#settledKeys.add(key);
     this.#lockedKeys.clear();
-    this.#bulks.reset();
     const pauseMs = Math.max(CHECK_MS, CHECK_FACTOR * (scheduler.now() - from));
     this.#checkedUntil = scheduler.now() + pauseMs;
     return true;

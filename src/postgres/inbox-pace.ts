@@ -2,7 +2,7 @@
  * Keeps the polls of the inbox to a tenth of one connection's time.
  *
  * A poll is quick unless a transaction holds an old snapshot, as a dump does. PostgreSQL then keeps every row that has been delivered
- * since, and each poll reads them all. Only an operator can end that, so a warning names the transaction.
+ * since, and each poll reads them all. It also reads the rows of a bulk that is not committed yet. A warning names the transaction.
  */
 import type { InboxTable, Poll } from "./inbox-table.ts";
 import type { JobDependencies } from "./job.ts";
@@ -63,8 +63,8 @@ export class PollPace {
     const isOld = name !== "" && name === this.#oldest.name;
     if (isOld && !this.#oldest.isReported) {
       logger.warn(
-        { heldBy: found?.holder, pollMs: Math.round(pollMs), fix: "end it, or wait for its end" },
-        "a long transaction keeps the delivered rows of the inbox from vacuum, so rows are delivered later",
+        { heldBy: found?.holder, pollMs: Math.round(pollMs) },
+        "a long transaction slows the polls of the inbox; rows are delivered later until it ends",
       );
     }
     this.#oldest = { name, at, isReported: isOld };

@@ -373,7 +373,7 @@ export class InboxTable {
     const { found, readMs } = answer[0] as Polled<LockedRow>;
     const locked = answer.filter(({ id }) => id !== null);
     this.#lockedRows.waiting = Math.min(locked.length, LOCKED_ROWS_MAX);
-    return { locked, readMs, hasMore: found > locked.length };
+    return { locked, readMs, hasMore: found >= limit && found > locked.length };
   }
 
   /** Makes rows ready that wait for an earlier row that is gone. Reads all waiting rows. */

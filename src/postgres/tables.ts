@@ -82,7 +82,8 @@ const NO_FUNCTION = "42883";
 /** The error for a table that does not exist. */
 export const NO_TABLE = "42P01";
 const NO_COLUMN = "42703";
-const [LOCK_TIMEOUT, CANCELLED] = ["55P03", "57014"];
+/** The errors of `lock_timeout` and `statement_timeout`. */
+const TIMEOUTS = ["55P03", "57014"];
 /** Errors of a node that loses the race to create the tables, or whose schema has a table of the same name. */
 export const EXISTS: readonly string[] = ["23505", "42P06", "42P07", "42710"];
 
@@ -150,9 +151,9 @@ async function openInbox(database: Database, schema: string): Promise<void> {
   if (due !== undefined)
     await unless([...EXISTS, NO_FUNCTION], database.query(inboxSql(quoted(schema))));
   const table = new InboxTable(database);
-  const { isUsed, isAllowed } = await table.probe();
   // Logical replication copies rows, but not the position of the sequence. A locked table must not keep the node from opening.
-  if (isUsed && isAllowed) await unless([LOCK_TIMEOUT, CANCELLED], table.advanceSequence());
+  const probe = await unless(TIMEOUTS, table.probe());
+  if (probe?.isUsed && probe.isAllowed) await unless(TIMEOUTS, table.advanceSequence());
 }
 
 /** Returns the statement's result, or null if it fails with one of the SQLSTATE codes. */

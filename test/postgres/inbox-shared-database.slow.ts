@@ -88,6 +88,20 @@ describe("behind a bulk", () => {
     ]);
   });
 
+  test("a row passes also if the bulk has a savepoint for each of its rows", async () => {
+    const { open, jobs, pool, sql } = await migrated();
+    // A block with a handler has a savepoint.
+    await sql(`do $$ begin for n in 1..3000 loop begin
+      insert into S.inbox (workflow_id, body) values (n, '{"workflow": "echo"}');
+      exception when unique_violation then end; end loop; end $$`);
+    await jobs.startWorkflow(pool, echo, 1, { workflowId: "link" });
+    const started = [];
+    const runtime = await open([echo]);
+    runtime.events.on("workflowStarted", ({ workflowId }) => started.push(workflowId));
+    await expect.poll(() => started, EVENTUALLY).toContain("3000");
+    expect(started.slice(0, started.indexOf("3000"))).toContain("link");
+  });
+
   test.each([
     { where: "an earlier row", first: [null, "list"], second: ["list", null] },
     { where: "the later row", first: ["list", null], second: [null, "list"] },
@@ -275,6 +289,13 @@ describe("a locked row holds back only its own workflow id", () => {
     await expect.poll(() => sql("select from S.inbox"), EVENTUALLY).toMatchObject({ rowCount: 0 });
     expect(await result("list")).toEqual(["behind its start"]);
   });
+});
+
+test("a node opens and runs workflows while the table is locked", async () => {
+  const { open, begin } = await migrated();
+  await begin("lock table S.inbox");
+  const runtime = await open([echo], { log: { url: `${server.url()}?statement_timeout=2000` } });
+  expect(await runtime.runWorkflow(echo, 1)).toBe(1);
 });
 
 test("after a copy without the sequence, new rows come after the copied ones", async () => {
