@@ -30,8 +30,10 @@ const KEEPALIVE_MS = 10_000;
 /**
  * Precedes a statement in its transaction and its round trip, because poolers refuse startup parameters and lose session settings. The
  * server does not notice that a client has given up, so without the timeout every retry would leave a process waiting for the same lock.
+ * The planner overestimates statements on a large inbox, and compiling them would take many times as long as running them.
  */
-const SETTINGS = `select where set_config('lock_timeout', '5s', true) || set_config('bytea_output', 'hex', true) is null`;
+const SETTINGS = `select where set_config('lock_timeout', '5s', true) || set_config('bytea_output', 'hex', true)
+  || case current_setting('jit', true) when 'on' then set_config('jit', 'off', true) else '' end is null`;
 
 /** Parsers by the id of the type: boolean, bytea, integer, float8 and text[]. Values of other types stay text. */
 const PARSERS: Readonly<Record<number, (text: string) => unknown>> = {

@@ -171,6 +171,7 @@ describe("statements", () => {
       onTestFinished(() => database.close());
       await database.query("select $1", [1]);
       expect(await database.query("show lock_timeout", [], true)).toEqual([{ lock_timeout: "0" }]);
+      expect(await database.query("show jit")).toEqual([{ jit: "off" }]);
       await Promise.all([
         expect(database.query("select from raftwork.locked")).rejects.toThrow("locks the tables"),
         expect(database.query("select $1 from raftwork.locked", [1])).rejects.toThrow("standby"),
