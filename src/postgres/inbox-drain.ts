@@ -372,7 +372,7 @@ class TermDrain {
       try {
         if (row.body === null)
           throw new PayloadTooLargeError({ field: "the body", limitBytes, actualBytes: row.bytes });
-        if (!row.isUtf8)
+        if (row.isMalformed)
           throw new InvalidArgumentError({
             field: "the row",
             expected: "UTF-8",

@@ -65,8 +65,10 @@ const AGE_MS = "(extract(epoch from statement_timestamp() - created_at) * 1000):
 export const OLDEST_MS: string = AGE_MS.replace("created_at", "min(created_at)");
 /** The workflow id, cut off where it is too long to be valid. */
 export const WORKFLOW_ID: string = `${utf8("left(workflow_id, 2000)")} as "workflowId"`;
-/** In SQL_ASCII it arrives as the text of a bytea, which starts unlike any JSON. Otherwise it is not worth twice the size. */
-const BODY = `case getdatabaseencoding() when 'SQL_ASCII' then ${utf8("body::text")}::text else body::text end`;
+const IS_HEX = "getdatabaseencoding() = 'SQL_ASCII'";
+/** Like `utf8`, for the rows of a batch. Bytes are twice the size and slower to read, so other encodings send text. */
+const textOrHex = (text: string): string =>
+  `case when ${IS_HEX} then encode(${utf8(text)}, 'hex') else ${text} end`;
 /** Has one row, with the time that the server needed to find the rows `due`. Planning and the wait for a lock on the table come before it. */
 const POLL = `(select count(*)::integer as found, (extract(epoch from clock_timestamp() - statement_timestamp()) * 1000)::float8 as "readMs"
   from due) poll`;
@@ -75,6 +77,7 @@ const LOCKED =
   "raftwork.inbox where id = any(array(select id from due except select id from free))";
 const LOCK = `id::float8, order_key as key, xmax::text as "lockedBy"`;
 
+const IS_DURABLE = `(select ${DURABLY}) <> ''`;
 const NOT_IN_FLIGHT = "request_id not in (select unnest($3::uuid[]))";
 /**
  * The condition on the row's term fails if a later leader takes it while this statement runs. The limit is hidden from the planner, which
@@ -91,9 +94,9 @@ const TAKE = `with ahead as (select id, term from raftwork.inbox
   sums as (select id, sum(bytes) over (order by id not in (select id from ahead), id) - bytes as before from free),
   taken as (update raftwork.inbox set term = $1, taken_at = coalesce(taken_at, $2), order_key = null,
       interruptions = interruptions + (taken_at is not null and term <> $1)::integer
-    where id = any(array(select id from sums where before < $4)) and (select ${DURABLY}) <> '' returning *)
-  select found, "readMs", id::float8, ${WORKFLOW_ID}, case when bytes <= $5 then ${BODY} end as body, bytes,
-    tries, interruptions, request_id as "requestId", ${AGE_MS} as "ageMs", "lockedBy"
+    where id = any(array(select id from sums where before < $4)) and ${IS_DURABLE} returning *)
+  select found, "readMs", ${IS_HEX} as "isHex", id::float8, ${textOrHex("left(workflow_id, 2000)")} as "workflowId",
+    case when bytes <= $5 then ${textOrHex("body::text")} end as body, bytes, tries, interruptions, request_id as "requestId", ${AGE_MS} as "ageMs", "lockedBy"
   from ${POLL} left join (
     select id, workflow_id, body, bytes, tries, interruptions, request_id, created_at, null as "lockedBy" from taken union all
     select id, workflow_id, case when workflow_id is null and body::text ~ '"(workflowId|debounce)"' then body end,
@@ -101,28 +104,27 @@ const TAKE = `with ahead as (select id, term from raftwork.inbox
 const OF_KEY = "from raftwork.inbox where order_key = key order by id + 0";
 const FIRST_WAITING = `select key, id::float8 from unnest($1::text[]) key, lateral (select id ${OF_KEY} limit 1) first`;
 
-/** Returns the start of a statement that changes those of the rows `due` that are not locked. */
-function changing(due: string, change: string): string {
-  return `with due as (${due}), free as (select id from raftwork.inbox where id = any(array(select id from due)) for update skip locked),
-  changed as (${change} and id = any(array(select id from free)))`;
+/** Returns the start of a statement that changes those of the rows `due` that meet a condition and are not locked. */
+function changing(due: string, condition: string, change: string): string {
+  return `with due(id) as (${due}),
+  free as (select id from raftwork.inbox where id = any(array(select id from due)) and ${condition} for update skip locked),
+  changed as (${change} where id = any(array(select id from free)))`;
 }
 
 const IS_DELIVERED = "(request_id in (select unnest($2::uuid[]))) is true";
-const DELETE = `${changing(
-  `select id from raftwork.inbox where id = any($1::bigint[]) and ${IS_DELIVERED}`,
-  `delete from raftwork.inbox where (select ${DURABLY}) <> ''`,
-)} select ${LOCK} from ${LOCKED}`;
+const DELETE = `${changing("select unnest($1::bigint[])", `${IS_DELIVERED} and ${IS_DURABLE}`, "delete from raftwork.inbox")}
+  select ${LOCK} from ${LOCKED} and ${IS_DELIVERED}`;
 const IS_SET_BACK = "term = $1 and $3::jsonb ? request_id::text";
 /** The delay doubles from a quarter of a second to half a minute. */
 const PUT_BACK = `${changing(
-  `select id from raftwork.inbox where id = any($2::bigint[]) and ${IS_SET_BACK}`,
+  "select unnest($2::bigint[])",
+  `${IS_SET_BACK} and ${IS_DURABLE}`,
   `update raftwork.inbox set taken_at = null, interruptions = 0, request_id = gen_random_uuid(),
     (status, error, tries, order_key, needs, retry_at) = (
       select case when one.key is null then 'refused' else 'waiting' end, one.error::json, tries + (one.error is not null)::integer, one.key, one.needs,
         case when one.key || one.error is not null and one.needs is null then now() + 2 ^ least(tries, 7) * interval '250 milliseconds' end
-      from jsonb_to_record($3::jsonb -> request_id::text) one(key text, error text, needs text))
-    where ${IS_SET_BACK} and (select ${DURABLY}) <> ''`,
-)} select ${LOCK} from ${LOCKED}`;
+      from jsonb_to_record($3::jsonb -> request_id::text) one(key text, error text, needs text))`,
+)} select ${LOCK} from ${LOCKED} and ${IS_SET_BACK}`;
 /** The start of a statement that gives rows to the leader again. */
 export const MAKE_READY =
   "update raftwork.inbox set status = 'ready', needs = null, retry_at = null";
@@ -132,8 +134,9 @@ const WAKE = `${changing(
       lateral (select id from raftwork.inbox where needs = key order by id + 0 limit (select $3::integer)) deployed
     limit (select $3::integer))
   union all select id from unnest($2::text[]) key, lateral (select id ${OF_KEY} limit ${NEXT_ROWS}) next where (select error is null ${OF_KEY} limit 1)`,
-  `${MAKE_READY} where status = 'waiting'`,
-)} select found, "readMs", locked.* from ${POLL} left join (select ${LOCK} from ${LOCKED}) locked on true`;
+  "status = 'waiting'",
+  MAKE_READY,
+)} select found, "readMs", locked.* from ${POLL} left join (select ${LOCK} from ${LOCKED} and status = 'waiting') locked on true`;
 const WAKE_DELAYED = `${MAKE_READY} where id = any(array(select id from raftwork.inbox where retry_at is not null
   order by retry_at limit (select ${WINDOW_ROWS}) for update skip locked)) returning true`;
 const WAKE_FIRSTS = `with page as (select order_key, id, error is null as is_free from raftwork.inbox
@@ -157,8 +160,8 @@ export interface TakenRow {
   readonly workflowId: string | null;
   /** Null if it is too large. */
   readonly body: string | null;
-  /** False if a database in SQL_ASCII has the id or the body in another encoding. */
-  readonly isUtf8: boolean;
+  /** True if a database in SQL_ASCII has the id or the body in another encoding than UTF-8. */
+  readonly isMalformed?: boolean;
   readonly bytes: number;
   readonly tries: number;
   /** Number of terms in a row that have taken it and ended without its outcome. */
@@ -332,12 +335,13 @@ export class InboxTable {
     const except = inFlight.map(({ requestId }) => requestId);
     const limit = BATCH_ROWS + this.#lockedRows.ready;
     const values = [term, machineTime, except, bytesMax, bodyBytesMax, aheadIds, limit];
-    type Row = Polled<Stored<Omit<TakenRow, "isUtf8">> & { lockedBy: string }>;
+    type Row = Polled<TakenRow & { isHex: boolean; lockedBy: string }>;
     const answer = await this.query<Row>(TAKE, values);
-    const { found, readMs } = answer[0] as Row;
-    const all = answer.filter(({ id }) => id !== null).sort((one, other) => one.id - other.id);
-    const locked = all.filter(({ lockedBy }) => lockedBy !== null).map(decoded);
-    const rows = all.filter(({ lockedBy }) => lockedBy === null).map(decoded);
+    const { found, readMs, isHex } = answer[0] as Row;
+    const all = (isHex ? answer.map(fromHex) : answer).filter(({ id }) => id !== null);
+    all.sort((one, other) => one.id - other.id);
+    const locked = all.filter(({ lockedBy }) => lockedBy !== null);
+    const rows = all.filter(({ lockedBy }) => lockedBy === null);
     this.#lockedRows.ready = Math.min(locked.length, LOCKED_ROWS_MAX);
     return { rows, locked, readMs, hasMore: found >= limit || found > all.length };
   }
@@ -405,16 +409,13 @@ export class InboxTable {
   }
 }
 
-function decoded<Row extends { readonly workflowId: Buffer | null; readonly body: string | null }>(
-  row: Row,
-): Omit<Row, "workflowId"> & Pick<TakenRow, "workflowId" | "isUtf8"> {
-  const bytes = row.body?.startsWith("\\x") ? Buffer.from(row.body.slice(2), "hex") : null;
-  return {
-    ...row,
-    workflowId: row.workflowId?.toString() ?? null,
-    body: bytes?.toString() ?? row.body,
-    isUtf8: [row.workflowId, bytes].every((one) => one === null || isUtf8(one)),
-  };
+function fromHex<Row extends TakenRow>(row: Row): Row {
+  const texts = [row.workflowId, row.body].map((hex) =>
+    hex === null ? null : Buffer.from(hex, "hex"),
+  );
+  const [workflowId, body] = texts.map((bytes) => bytes?.toString() ?? null);
+  const isMalformed = texts.some((bytes) => bytes !== null && !isUtf8(bytes));
+  return { ...row, workflowId, body, isMalformed };
 }
 
 function ignore(): void {}
