@@ -2,23 +2,13 @@
  * Keeps the calls of the inbox on one transaction in the order in which they were made.
  *
  * A statement that follows a rollback on the same connection commits by itself. So a call hands its statement to the transaction before it
- * returns, as a plain query does. Only an asynchronous schema prevents that, and then two things wait for its call:
+ * returns, as a plain query does. Only an asynchronous schema prevents that. A call's *turn* ends when it has handed over its statement or
+ * has failed, and two things wait for that:
  * - Later calls on the same `tx` that are made together with it, or have one of its workflow ids. No other call does, because `tx` may be
  *   a pool or a wrapper that unrelated requests share, and a statement that is held back can miss its own rollback.
- * - Rejections, because the caller answers them with the rollback. That is always safe, so it includes calls that are made together on
- *   another `tx`, which may be a new wrapper of the same transaction.
+ * - The rejections of all calls that are made together with it, because the caller answers them with the rollback. Their `tx` does not
+ *   matter, since it may be a new wrapper of the same transaction, and a late rejection does no harm.
  */
-
-/** Some calls. A call's *turn* ends when it has handed over its statement, or has failed before that. */
-interface Calls {
-  /** Resolves when all of their turns so far have ended. */
-  all: Promise<void>;
-}
-
-interface CallsOfTransaction extends Calls {
-  /** The last turn that has not ended, by workflow id and by the calls that were made together. */
-  readonly last: Map<unknown, Promise<void>>;
-}
 
 /** A call of the inbox. */
 interface Call<T> {
@@ -29,19 +19,18 @@ interface Call<T> {
   readonly send: (prepared: T) => Promise<void>;
 }
 
-const NONE = Promise.resolve();
-const byTransaction = new WeakMap<object, CallsOfTransaction>();
-/** The calls that are being made without an `await` between them, as in one `Promise.all`. */
-let current: Calls | null = null;
+/** The calls that are being made without an `await` between them, as in one `Promise.all`. `turns` resolves when all of theirs have ended. */
+let current: { turns: Promise<void> } | null = null;
+/** For each transaction, the last turn that has not ended, by workflow id and by the calls that were made together. */
+const lastTurns = new WeakMap<object, Map<unknown, Promise<void>>>();
 
 /** Prepares a call at once, and sends it as soon as the earlier calls allow. Resolves with what was prepared, after the answer. */
 export async function inCallOrder<T>(tx: object, { ids, prepare, send }: Call<T>): Promise<T> {
   if (current === null) queueMicrotask(() => (current = null));
-  const together = (current ??= { all: NONE });
-  const own = byTransaction.get(tx) ?? { all: NONE, last: new Map<unknown, Promise<void>>() };
-  byTransaction.set(tx, own);
+  const together = (current ??= { turns: Promise.resolve() });
+  const last = lastTurns.get(tx) ?? new Map<unknown, Promise<void>>();
   const keys = [together, ...ids.filter((id) => id !== undefined)];
-  const earlier = keys.flatMap((key) => own.last.get(key) ?? []);
+  const earlier = keys.flatMap((key) => last.get(key) ?? []);
   try {
     const prepared =
       earlier.length === 0 ? prepare() : new Promise<T>((resolve) => resolve(prepare()));
@@ -50,17 +39,18 @@ export async function inCallOrder<T>(tx: object, { ids, prepare, send }: Call<T>
       .then(() => prepared)
       .then((value) => ({ value, answer: send(value) }));
     const end = (): void => {
-      for (const key of keys) if (own.last.get(key) === turn) own.last.delete(key);
+      for (const key of keys) if (last.get(key) === turn) last.delete(key);
     };
     const turn = handedOver.then(end, end);
-    for (const key of keys) own.last.set(key, turn);
-    for (const calls of [own, together]) calls.all = calls.all.then(() => turn);
+    for (const key of keys) last.set(key, turn);
+    lastTurns.set(tx, last);
+    together.turns = together.turns.then(() => turn);
     const { value, answer } = await handedOver;
     return await answer.then(() => value);
   } catch (error) {
     // The calls that follow in the same `Promise.all` may not have been made yet.
-    await NONE;
-    await Promise.all([own.all, together.all]);
+    await Promise.resolve();
+    await together.turns;
     throw error;
   }
 }

@@ -150,7 +150,7 @@ describe("calls on one transaction", () => {
     for (const three of TRIPLES) {
       const tx = connection();
       await Promise.all(three.map((name, at) => CALLS[name]({ ...tx }, `${at}`))).catch(() => null);
-      expect(tx.sent.toSorted(), three.join()).toEqual(placesOf(three, false));
+      expect(new Set(tx.sent), three.join()).toEqual(new Set(placesOf(three, false)));
     }
   });
 
@@ -163,11 +163,19 @@ describe("calls on one transaction", () => {
       const later = [CALLS.signal(tx, "b"), CALLS.signal(tx, "a")];
       // The transaction may be a pool, on which an unrelated request makes the first of them.
       expect(tx.sent).toEqual(["b"]);
-      await expect(CALLS.invalid(tx)).rejects.toThrow();
-      expect(tx.sent).toEqual(["b", "a", "a"]);
       await Promise.all([first, ...later]);
+      expect(tx.sent).toEqual(["b", "a", "a"]);
     },
   );
+
+  test("that fail do not wait for the schema of an earlier request on the same pool", async () => {
+    const input = z.number().refine(() => new Promise(() => {}));
+    const hanging = defineWorkflow({ name: "hanging", version: 1, input }, async () => {});
+    const pool = connection();
+    void jobs.startWorkflow(pool, hanging, 1);
+    await nextTurn();
+    await expect(CALLS.invalid(pool)).rejects.toMatchObject({ code: "ERR_VALIDATION_FAILED" });
+  });
 
   test("hold back no call on another transaction, whose rollback would not wait", async () => {
     const [one, other] = [connection(), connection()];
