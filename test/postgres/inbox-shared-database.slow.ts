@@ -64,7 +64,7 @@ describe("behind a bulk", () => {
   const BULK = 12_000;
 
   test("other rows pass in their order, unless the bulk has their workflow id", async () => {
-    const { open, jobs, pool, insert, result } = await migrated();
+    const { open, jobs, pool, insert, admin, result } = await migrated();
     const starts = range(BULK).map((at) => ({ input: at, workflowId: `bulk-${at}` }));
     await jobs.startWorkflows(pool, "missing", starts);
     await jobs.startWorkflows(pool, collect, [
@@ -80,6 +80,7 @@ describe("behind a bulk", () => {
     const started = [];
     runtime.events.on("workflowStarted", ({ workflowId }) => started.push(workflowId));
     await expect.poll(() => started.length, EVENTUALLY).toBe(203);
+    expect(await admin().counts()).toMatchObject({ refused: { rows: 0 } });
     expect(started[0]).toBe("link");
     expect(started.slice(2)).toEqual([...range(200).map((at) => `second-${at}`), "list"]);
     expect([await result("link"), await result("list")]).toEqual([
@@ -243,8 +244,8 @@ describe("a locked row holds back only its own workflow id", () => {
     const runtime = early ?? (await open([echo, collect]));
     await expect.poll(() => warnings(LOCKED), EVENTUALLY).toMatchObject([{ fields: { id: 1 } }]);
     await jobs.startWorkflow(pool, echo, 1, { workflowId: "other" });
-    await expect.poll(() => runtime.countRuns({}), EVENTUALLY).toBe(1);
-    expect(await result("other")).toBe(1);
+    await expect.poll(() => runtime.countRuns({ workflowName: "echo" }), EVENTUALLY).toBe(1);
+    expect(await runtime.countRuns({ workflowName: "collect" })).toBe(0);
     await operator.query(end);
     await expect.poll(() => runtime.countRuns({}), EVENTUALLY).toBe(2);
     expect(await result("list")).toEqual(items);

@@ -196,7 +196,7 @@ describe("a row that waits", () => {
     await jobs.startWorkflow(pool, echo, 1, { workflowId: "a" });
     const copy = await open([echo], { log: { environment: "staging" } });
     const seen = async () => (await pool.query(`select seen::text from ${schema}.node`)).rows;
-    for (const _heartbeat of range(2))
+    for (const _heartbeat of range(4))
       await expect.poll(seen, EVENTUALLY).not.toEqual(await seen());
     expect((await copy.listRuns()).runs).toEqual([]);
     await copy.cluster.release();
