@@ -55,7 +55,7 @@ Benchmarks (default: --workload W1 --nodes 1):
       [--postgres URL]                        expiry, backup, and with a URL postgres-start and postgres-day
   --ended-runs 100000 --postgres URL          starts, memory and speed of a node without a disk, with the archive
       [--parts start]                         and as release 0.5.0; or only a start with the archive
-  --inbox 100000 --postgres URL               from a commit to the first step, also beside that many waiting rows
+  --inbox 100000 --postgres URL               from a commit to the first step, also beside that many waiting rows or behind a bulk
   --deployments 5 [--postgres URL]            the longest pause in each of that many days of deployments
   --deleting 10000                            deleting that many runs
   --disk 5000                                 bytes on disk for one of that many ended runs
