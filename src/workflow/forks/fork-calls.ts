@@ -122,15 +122,7 @@ export async function forkRun(
   let blockedAt: string | undefined;
   const plan = async () => {
     if (related.length > 0) await Promise.allSettled(related.map(({ done }) => done));
-    const active = parts.applyLoop.machine.activeRun(workflowId);
-    // The active run may be a blocked fork that this fork can replace. Only a replay on this node shows that.
-    if (active !== undefined && workflowId === target.workflowId)
-      await parts.engine.runStatus.inspect(active);
-    const source = foundRun(parts.applyLoop.machine, target);
-    const relatives = await relativesOf(source, request, parts);
-    if (workflowId === source.workflowId) await checkSuccessor(source, request, parts);
-    else await checkCopy(source, request, parts);
-    const parentWorkflowId = checkHandled(source, request, parts);
+    const { source, relatives, parentWorkflowId } = await checkedSource(target, request, parts);
     // The history does not record a block, so remember it for the plan after the termination.
     if (workflowId === source.workflowId) blockedAt ??= parts.reader.mismatchOf(source)?.key;
     const choices = { ...request, workflowId, requestId, blockedAt };
@@ -152,11 +144,8 @@ export async function forkRun(
         const reason = "it was blocked, and the next fork replaces it";
         const call = { workflowId, runNumber: newest.runNumber, reason, isReplaced: true };
         // The caller's request id belongs to the fork, so the termination gets its own.
-        await controlRun(
-          context,
-          { type: "Terminate", ...call },
-          { ...left(), requestId: undefined },
-        );
+        const own = { ...left(), requestId: undefined };
+        await controlRun(context, { type: "Terminate", ...call }, own);
         continue;
       }
       const forked = await proposeFork(context, { ...prepared, command }, left());
@@ -169,6 +158,20 @@ export async function forkRun(
   const pending = { workflowId: run.workflowId, above, done: fork() };
   forks.add(pending);
   return pending.done.finally(() => forks.delete(pending));
+}
+
+/** Returns the run to fork, with the runs on which its plan depends. Throws if one of them forbids the fork. */
+async function checkedSource(target: RunTarget, request: Request, parts: GroupParts) {
+  const workflowId = request.workflowId ?? target.workflowId;
+  const active = parts.applyLoop.machine.activeRun(workflowId);
+  // The active run may be a blocked fork that this fork can replace. Only a replay on this node shows that.
+  if (active !== undefined && workflowId === target.workflowId)
+    await parts.engine.runStatus.inspect(active);
+  const source = foundRun(parts.applyLoop.machine, target);
+  const relatives = await relativesOf(source, request, parts);
+  if (workflowId === source.workflowId) await checkSuccessor(source, request, parts);
+  else await checkCopy(source, request, parts);
+  return { source, relatives, parentWorkflowId: checkHandled(source, request, parts) };
 }
 
 type Request = ForkRequest & {
