@@ -208,12 +208,15 @@ export class NonDeterminismError extends RaftworkError {
   readonly createdKeys: readonly string[];
   /** Index of the event that does not fit. */
   readonly historyIndex: number;
+  /** The value of `ctx.now()` at the point where the code leaves the history, in ms since 1970; null if unknown. */
+  readonly divergedAt: number | null;
 
   constructor(found: {
     workflowId: string;
     expectedKey: string;
     createdKeys: readonly string[];
     historyIndex: number;
+    divergedAt?: number | undefined;
     definition: string;
     /** File, line and column of the last context call; null if unknown. */
     lastCall?: string | null;
@@ -233,6 +236,7 @@ export class NonDeterminismError extends RaftworkError {
     this.expectedKey = found.expectedKey;
     this.createdKeys = found.createdKeys;
     this.historyIndex = found.historyIndex;
+    this.divergedAt = found.divergedAt ?? null;
   }
 }
 

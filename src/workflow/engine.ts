@@ -20,9 +20,10 @@ import type { RunName } from "../model/state/state-keys.ts";
 import type { Logger, OnceWarnings } from "../util/logger.ts";
 import { AppliedEffects } from "./apply/applied-effects.ts";
 import type { AwaitedRuns } from "./attempt/awaited-runs.ts";
-import { CachedRuns, RunSlots } from "./cache/cached-runs.ts";
+import { CachedRuns } from "./cache/cached-runs.ts";
 import type { EngineListener, EngineOptions, EngineSettings } from "./cache/engine-options.ts";
 import { isRecordedAsSuspended } from "./cache/eviction.ts";
+import { RunSlots } from "./cache/run-slots.ts";
 import {
   type QueryResult,
   queryRun,
@@ -263,7 +264,7 @@ export class WorkflowEngine implements ExecutorOwner {
 
   /** Returns the runs that are blocked here because their histories do not fit this node's code or types. */
   divergedRuns(): RunName[] {
-    const blockedBy = (run: RunName): unknown => this.#slots.get(run)?.executor?.blockedBy;
+    const blockedBy = (run: RunName): unknown => this.#slots.get(run)?.blockedBy;
     return [...this.#slots.blocked()].filter(
       (run) =>
         blockedBy(run) instanceof NonDeterminismError ||
@@ -309,14 +310,12 @@ export class WorkflowEngine implements ExecutorOwner {
     for (const slot of this.#slots.values()) {
       const { executor } = slot;
       slot.progress.elected(slot.run);
-      if (executor === null) continue;
       // As a follower, this node guessed the answer to a marker and waited for the leader's record. None has come, so it replays the run to
       // decide and record the answer itself.
-      if (executor.patches?.isGuessing) this.#cachedRuns.replay(slot, executor);
+      if (executor?.patches?.isGuessing) this.#cachedRuns.replay(slot, executor);
       // A leader of 0.5.0 may have started to undo the graph since this node blocked it.
-      else if (executor.blockedBy?.cause instanceof UnknownGraphNodeError)
-        this.#cachedRuns.retry(slot);
-      else if (!executor.call.throws?.maybeBlock())
+      else if (slot.blockedBy?.cause instanceof UnknownGraphNodeError) this.#cachedRuns.retry(slot);
+      else if (executor !== null && !executor.call.throws?.maybeBlock())
         this.#stepTurn(slot, () => this.#dispatcher.maybeDispatch(slot, executor));
     }
     this.#cachedRuns.replayNext();
@@ -443,12 +442,13 @@ export class WorkflowEngine implements ExecutorOwner {
     const { workflowId, runNumber } = run;
     const fix = error instanceof NonDeterminismError ? { fix: CHANGED_CODE_FIX } : null;
     const slot = this.#slots.get(run);
+    if (slot !== undefined) this.#cachedRuns.blocked(slot, error);
     const fields = { workflowId, runNumber, ...traceFields(this.#logger, slot?.trace), ...fix };
     this.#logger.error({ ...fields, err: error }, "run blocked on this node");
     this.#listener.runBlocked(run, error);
     if (slot === undefined) return;
-    this.#slots.nowBlocked(slot);
     this.#settled(slot);
+    this.#cachedRuns.replayNext();
   }
 
   warned({ run }: { readonly run: RunName }, { message, error, keys }: RunWarning): void {

@@ -10,9 +10,10 @@ import { isGivenUp } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { unreachable } from "../../util/assert.ts";
 import type { Logger } from "../../util/logger.ts";
-import type { CachedRuns, RunSlots } from "../cache/cached-runs.ts";
+import type { CachedRuns } from "../cache/cached-runs.ts";
 import type { EngineListener, StepFailed } from "../cache/engine-options.ts";
 import { isRecordedAsSuspended } from "../cache/eviction.ts";
+import type { RunSlots } from "../cache/run-slots.ts";
 import { RunProgress } from "../execution/run-progress.ts";
 import type { Dispatcher } from "../leader/dispatcher.ts";
 import type { RunSlot } from "../leader/run-slot.ts";
@@ -189,9 +190,10 @@ export class AppliedEffects {
 }
 
 /** Returns true if the run's function on this node has yet to consume some event through this seq. A blocked function never will. */
-function isBehind({ executor, progress }: RunSlot, through: number): boolean {
+function isBehind({ executor, progress, blockedBy }: RunSlot, through: number): boolean {
+  if (blockedBy !== null) return false;
   if (executor === null) return progress.seenThrough < through;
-  return executor.state !== "blocked" && (executor.consumedThrough < through || executor.isInTurn);
+  return executor.consumedThrough < through || executor.isInTurn;
 }
 
 /** Returns the seq of a fork's first event that is not a copy. `copiedThrough` is 0 for a fork that starts over and copies nothing. */

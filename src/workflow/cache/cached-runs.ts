@@ -1,10 +1,12 @@
 /**
- * CachedRuns hydrates runs into memory and evicts them. Its helpers are here too: Hydration, RunSlots and CrashLoopRecovery.
+ * CachedRuns hydrates runs into memory and evicts them. Its helpers are here too: Hydration and CrashLoopRecovery.
  *
  * An evicted run is woken by its next event, a due retry or the start of an attempt, and then waits in WakeQueue until the cache has room.
  * If a caller or a worker needs the run, it is hydrated at once. A run whose definition is missing keeps a slot without an executor, where
  * the registration of that definition finds it. A new run gets its executor at once, unless memory is short: then it waits there too.
  * So does a run that has doubled in size since it was loaded, before its next event lets it start further steps.
+ *
+ * A blocked run is evicted like an idle one. Its slot keeps the error, and nothing but a retry or new code loads it again.
  *
  * Hydration notes the newest seq s, reads events 0 to s, and buffers the events that arrive meanwhile, so the function gets every event
  * once, in order. Invariant: a run has at most one executor; a dropped one has no effect.
@@ -28,7 +30,6 @@ import {
 import type { KeyRange, StateReader } from "../../model/state/state-reader.ts";
 import { readRow, readValue } from "../../model/state/state-rows.ts";
 import { invariant } from "../../util/assert.ts";
-import { ChurnMap, ChurnSet } from "../../util/churn-map.ts";
 import { Fifo } from "../../util/fifo.ts";
 import { objectBytesOf } from "../../util/heap.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
@@ -37,14 +38,14 @@ import type { Awaited } from "../attempt/awaited-runs.ts";
 import { type ExecutorOwner, RunExecutor } from "../execution/executor.ts";
 import type { Operation } from "../execution/operation.ts";
 import type { RegisteredWorkflow } from "../execution/registry.ts";
-import { RunProgress } from "../execution/run-progress.ts";
 import { evictedStepsOf } from "../leader/backlog.ts";
-import type { ActiveRunSource, Dispatcher } from "../leader/dispatcher.ts";
+import type { Dispatcher } from "../leader/dispatcher.ts";
 import { hasStepOnWorker } from "../leader/inherited-steps.ts";
 import { NO_OWNER } from "../leader/proposals.ts";
-import { RunSlot } from "../leader/run-slot.ts";
+import type { RunSlot } from "../leader/run-slot.ts";
 import type { EngineOptions } from "./engine-options.ts";
 import { Eviction, isAnchored, isRecordedAsSuspended } from "./eviction.ts";
+import type { RunSlots } from "./run-slots.ts";
 import { WakeQueue, type WakeReason } from "./wake-queue.ts";
 
 interface CachedRunsOptions extends EngineOptions {
@@ -179,21 +180,25 @@ export class CachedRuns {
     this.#options.logger.warn({ workflowName, cachedRuns: this.size, ...limits }, NEW_RUNS_WAIT);
   }
 
-  /** Hydrates a run at once, for a caller or a worker, unless it is cached, is being hydrated, or has no definition. */
+  /** Hydrates a run at once, for a caller or a worker, unless it is cached, is being hydrated, is blocked, or has no definition. */
   hydrate(slot: RunSlot): void {
-    if (!slot.progress.isEvicted || this.#stopped) return;
-    if (this.definitionOf(slot) === undefined) return;
+    if (!this.#mayHydrate(slot)) return;
     if (this.#recovery === null) this.#hydrate(slot);
     else this.#recovery.add(slot);
   }
 
   /** Like `hydrate`, but the run waits until the cache has room, so that a burst of woken runs cannot exhaust the memory. */
   hydrateSoon(slot: RunSlot, reason: WakeReason = "event"): void {
-    if (!slot.progress.isEvicted || this.#stopped || this.definitionOf(slot) === undefined) return;
+    if (!this.#mayHydrate(slot)) return;
     slot.progress.becomeBacklog();
     slot.releaseRunId();
     this.#enqueue(slot, reason);
     this.#woken.next();
+  }
+
+  #mayHydrate(slot: RunSlot): boolean {
+    if (!slot.progress.isEvicted || slot.blockedBy !== null || this.#stopped) return false;
+    return this.definitionOf(slot) !== undefined;
   }
 
   #enqueue(slot: RunSlot, reason: WakeReason): void {
@@ -248,15 +253,18 @@ export class CachedRuns {
   /** Gives a run the definition that was just registered. If that replaces one, as in development, a cached run is replayed with it. */
   definitionAdded(slot: RunSlot): void {
     const { executor } = slot;
-    if (executor === null) this.hydrateSoon(slot, "backlog");
-    else if (executor.state === "blocked") this.retry(slot);
+    if (executor === null) {
+      if (slot.blockedBy !== null) this.#options.guard.clearSuspicion(slot.run);
+      slot.blockedBy = null;
+      this.hydrateSoon(slot, "backlog");
+    } else if (slot.blockedBy !== null) this.retry(slot);
     else if (executor.call.ending === null) this.replay(slot, executor);
   }
 
   /** Retries a run that is blocked on this node, from the beginning of its history. */
   retry(slot: RunSlot): void {
     this.#options.guard.clearSuspicion(slot.run);
-    if (slot.executor?.state !== "blocked") return;
+    if (slot.blockedBy === null) return;
     slot.dropExecutor();
     slot.progress.becomeDropped(null);
     this.hydrate(slot);
@@ -377,6 +385,13 @@ export class CachedRuns {
     this.hydrate(slot);
   }
 
+  /** Notes why a run is blocked, and frees its part of the reserve. With `nonDurableAwait: "warn"`, that is long after it has settled. */
+  blocked(slot: RunSlot, error: Error): void {
+    slot.blockedBy = error;
+    this.#options.slots.nowBlocked(slot);
+    this.#woken.left(slot);
+  }
+
   /** Forgets a run that has ended, and gives its room in the cache to the runs that wait. */
   ended(slot: RunSlot): void {
     this.#options.guard.clearSuspicion(slot.run);
@@ -425,24 +440,36 @@ export class CachedRuns {
 
   /**
    * True if the run is anchored, apart from steps that wait for a worker or a step queue. An idle run that is guessing may go too, because
-   * the leader's answer may never be recorded, and the run would then stay cached permanently.
+   * the leader's answer may never be recorded, and the run would then stay cached permanently. A blocked run stays while a marker of it
+   * is undecided, because the next election replays it.
    */
   #mayEvict(slot: RunSlot): boolean {
     const { log, runs } = this.#options;
     if (slot.executor?.patches?.isGuessing === true)
       return slot.closures === 0 && slot.executor.state === "idle";
+    if (slot.blockedBy !== null)
+      return (
+        slot.closures + slot.tasks.size === 0 && slot.executor?.patches?.hasUnrecorded !== true
+      );
     return isAnchored(slot, { now: log.machineTimeNow(), runs, isExempt: this.#isOnlyQueued });
   }
 
   readonly #isOnlyQueued = (slot: RunSlot, step: Operation): boolean =>
     this.#options.dispatcher.isOnlyQueued(slot, step);
 
-  /** Evicts a run. It is suspended if the state knows all its pending operations, and otherwise joins the backlog. */
+  /** Evicts a run. Unless it is blocked, it is suspended if the state knows all its pending operations, and otherwise joins the backlog. */
   #evict(slot: RunSlot): void {
-    const { run, executor } = slot;
+    const { run, executor, blockedBy } = slot;
     if (executor === null) return;
     invariant(slot.closures === 0, "a run is evicted while one of its steps runs here");
     this.#woken.left(slot);
+    if (blockedBy !== null) {
+      slot.dropExecutor();
+      slot.progress.becomeDropped(null);
+      slot.releaseRunId();
+      slot.blockedBy = blockedBy;
+      return;
+    }
     const { dispatcher, proposals } = this.#options;
     const isBacklog = !this.#isAnchored(slot);
     const seq = run.pauseSeq ?? run.lastSeq;
@@ -613,93 +640,6 @@ export class Hydration {
       }
     }
     return events;
-  }
-}
-
-/** The slots of a group's active runs. Invariant: an active run without a slot is suspended, and nothing on this node waits for it. */
-export class RunSlots {
-  readonly #runs: ActiveRunSource;
-  readonly #byWorkflowId = new ChurnMap<string, RunSlot>();
-  /** Slots of runs that were blocked, so that listing them needs no pass over all slots. `blocked` removes the stale entries. */
-  readonly #blocked = new ChurnSet<RunSlot>();
-  /** True while a snapshot is being loaded. `#runs` still has the runs of the replaced state then, so it must not be used. */
-  #isCleared = false;
-
-  constructor(runs: ActiveRunSource) {
-    this.#runs = runs;
-  }
-
-  /** Returns the active run with this id and number, suspended or not. */
-  active({ workflowId, runNumber }: RunName): ActiveRun | undefined {
-    const run = this.#isCleared ? undefined : this.#runs.activeRun(workflowId);
-    return run?.runNumber === runNumber ? run : undefined;
-  }
-
-  /** Called when the state is loaded. Returns its active runs, oldest first. */
-  loaded(): Iterable<ActiveRun> {
-    this.#isCleared = false;
-    return this.#runs.activeRuns();
-  }
-
-  values(): Iterable<RunSlot> {
-    return this.#byWorkflowId.values();
-  }
-
-  /** Returns the slot of the run with this id and number, if it has one. */
-  get(name: RunName): RunSlot | undefined {
-    const slot = this.#byWorkflowId.get(name.workflowId);
-    return slot?.run.runNumber === name.runNumber ? slot : undefined;
-  }
-
-  /** Like `get`, but creates a slot for a suspended run. */
-  wake(name: RunName): RunSlot | undefined {
-    const known = this.get(name);
-    if (known !== undefined) return known;
-    const run = this.active(name);
-    if (run === undefined) return undefined;
-    // No leader has executed the function beyond the event at which the run was suspended. Passing that seq on keeps the steps that are
-    // called after it from being treated as if they might have run already.
-    return this.add(run, RunProgress.existing(run, run.suspendedThrough ?? run.lastSeq));
-  }
-
-  /** Creates the slot of an active run. By default, it is assumed that an earlier leader may have started any of its pending steps. */
-  add(run: ActiveRun, progress: RunProgress = RunProgress.existing(run, run.lastSeq)): RunSlot {
-    const slot = new RunSlot(run, progress);
-    if (run.is("hasParent")) slot.depth = 1;
-    this.#byWorkflowId.set(run.workflowId, slot);
-    return slot;
-  }
-
-  /** Adds a run to those that `blocked` lists. */
-  nowBlocked(slot: RunSlot): void {
-    this.#blocked.add(slot);
-  }
-
-  /** Lists the runs that are blocked on this node, and forgets those that have ended or continued since. */
-  *blocked(): Iterable<ActiveRun> {
-    for (const slot of this.#blocked) {
-      if (this.get(slot.run) === slot && slot.executor?.state === "blocked") yield slot.run;
-      else this.#blocked.delete(slot);
-    }
-  }
-
-  remove(slot: RunSlot): void {
-    this.#byWorkflowId.delete(slot.run.workflowId);
-  }
-
-  /** Removes the slot if its run is suspended and nothing on this node waits for it. */
-  maybeSleep(slot: RunSlot | undefined): void {
-    if (slot?.isEmpty === true && isRecordedAsSuspended(slot.run)) this.remove(slot);
-  }
-
-  /** Removes all slots, because the state has been replaced. Returns them, and the runs that were active. */
-  clear(): { readonly slots: readonly RunSlot[]; readonly runs: readonly ActiveRun[] } {
-    const slots = [...this.#byWorkflowId.values()];
-    const runs = this.#isCleared ? [] : [...this.#runs.activeRuns()];
-    this.#byWorkflowId.clear();
-    this.#blocked.clear();
-    this.#isCleared = true;
-    return { slots, runs };
   }
 }
 

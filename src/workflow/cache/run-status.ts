@@ -18,7 +18,8 @@ import { evictedStepsOf } from "../leader/backlog.ts";
 import type { StalledRuns } from "../leader/queue-watch.ts";
 import type { RunSlot } from "../leader/run-slot.ts";
 import type { AssignedAttempt } from "../worker/assigned-attempt.ts";
-import type { CachedRuns, RunSlots } from "./cached-runs.ts";
+import type { CachedRuns } from "./cached-runs.ts";
+import type { RunSlots } from "./run-slots.ts";
 
 /** What `inspect` finds out about a run. It can differ between nodes, because each executes the function with its own code. */
 export interface RunInspection {
@@ -71,7 +72,7 @@ export class RunStatusReader {
     const run = this.#slots.active(name);
     if (run === undefined) return null;
     if (this.#cachedRuns.awaitsDefinition(run)) return "definition";
-    if (this.#slots.get(run)?.executor?.state === "blocked") return "blocked";
+    if (this.#slots.get(run)?.blockedBy) return "blocked";
     if (run.pauseSeq !== null) return "paused";
     if (this.#slots.get(run)?.waitsForHeap === true) return "memory";
     return waitingQueueEntry(run) === undefined ? "operation" : "queue";
@@ -85,7 +86,7 @@ export class RunStatusReader {
     if (this.#cachedRuns.awaitsDefinition(run)) {
       return new WorkflowNotRegisteredError({ name: workflowName, version });
     }
-    return this.#slots.get(run)?.executor?.blockedBy ?? null;
+    return this.#slots.get(run)?.blockedBy ?? null;
   }
 
   blockedRuns(): Iterable<ActiveRun> {
@@ -214,11 +215,11 @@ export async function queryRun<T>(
   const through = active.lastSeq;
   return new Promise((resolve, reject) => {
     const check = (): void => {
-      const { executor } = slot;
-      if (slots.get(run) !== slot || executor === null) resolve({ type: "moved" });
-      else if (executor.blockedBy !== null) {
-        resolve({ type: "unable", blockedBy: executor.blockedBy });
-      } else if (isBehind(slot, through)) wait();
+      const { executor, blockedBy } = slot;
+      if (slots.get(run) !== slot) resolve({ type: "moved" });
+      else if (blockedBy !== null) resolve({ type: "unable", blockedBy });
+      else if (executor === null) resolve({ type: "moved" });
+      else if (isBehind(slot, through)) wait();
       else if (executor.patches?.isGuessing)
         resolve({ type: "unable", blockedBy: null, isGuessing: true });
       else {

@@ -4,8 +4,9 @@
  * that a caller or a worker needs skips this queue. New and grown runs come here only while memory is short, and wait only as long as it is.
  *
  * Runs wait in lanes, which are served round-robin. No lane is shared by two workflows, so that a burst of one does not delay the others.
- * Closing runs have lanes of their own, because their workflow ids accept no message until their last handlers are through. New children
- * do not share a lane with their parents' generation, whose steps may be waiting for something that those parents hold, such as a lock.
+ * Woken runs have a lane for each version, because the runs of a broken version can take seconds each to be blocked. Closing runs have
+ * lanes of their own, because their workflow ids accept no message until their last handlers are through. New children do not share a lane
+ * with their parents' generation, whose steps may be waiting for something that those parents hold, such as a lock.
  *
  * A run with a step in flight cannot be evicted, and that step may wait for a run in this queue. Three rules prevent a deadlock:
  * - While the cache is full, the leader checks four times a second which runs the running steps wait for, and loads one for each step.
@@ -78,7 +79,8 @@ class Lane {
 
 function laneKey({ run, depth }: RunSlot, reason: WakeReason): string {
   const isClosing = reason !== "backlog" && run.is("closing");
-  return `${reason} ${reason === "start" ? depth : isClosing} ${run.workflowName}`;
+  const version = reason === "event" ? run.workflowVersion : "";
+  return `${reason} ${reason === "start" ? depth : isClosing} ${version} ${run.workflowName}`;
 }
 
 /** Decides which woken run is hydrated next, and when. */
@@ -136,7 +138,7 @@ export class WakeQueue {
     this.next();
   }
 
-  /** Frees the part of the reserve that a run took, if any, when the run leaves the cache. */
+  /** Frees the part of the reserve that a run took, if any, when the run leaves the cache or is blocked. */
   left(slot: RunSlot): void {
     const used = this.#inReserve.get(slot);
     if (used === undefined) return;
@@ -203,14 +205,12 @@ export class WakeQueue {
     lane.hasMoved = true;
     if (this.#isFullFor(lane)) this.#useReserve(slot, lane);
     this.#options.hydrate(slot);
-    // A run that needs no replay was blocked at once. A blocked run is never evicted, so its part of the reserve is freed, here and below.
-    // Otherwise its lane would lose that part permanently.
-    if (slot.isSettled()) return this.left(slot);
+    // A run that needs no replay was blocked at once.
+    if (slot.isSettled()) return;
     const { bytes } = slot;
     this.#replays += 1;
     lane.replayBytes += bytes;
     slot.whenSettled(() => {
-      if (slot.executor?.state === "blocked") this.left(slot);
       this.#replays -= 1;
       lane.replayBytes -= bytes;
       this.next();

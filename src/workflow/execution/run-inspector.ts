@@ -60,6 +60,12 @@ export class RunInspector {
     return describeCallSite(this.#lastCall);
   }
 
+  /** The value of `ctx.now()` when the function created its newest pending operation; without one, its present value. */
+  get lastCalledAt(): number {
+    const { operations, events } = this.#executor;
+    return [...operations.pending()].at(-1)?.calledAt ?? events.now;
+  }
+
   /** Returns false, and blocks the run, if the event's type does not fit the operation. */
   fits(operation: Operation, { command, seq }: RunEvent): boolean {
     if (WORK_KINDS[operation.work.type].events.includes(command.type)) return true;
@@ -103,11 +109,15 @@ export class RunInspector {
       expectedKey,
       createdKeys: Array.from(this.#executor.operations.pending(), ({ key }) => key),
       historyIndex,
+      divergedAt: this.lastCalledAt,
       definition: `${run.workflowName} version ${run.workflowVersion}`,
       lastCall: this.lastCall,
       thrown: thrown && { ...thrown, ...describeThrown(thrown.error) },
     });
-    return AgentSupport.withTools(this.#executor, error, "was changed or removed");
+    AgentSupport.withTools(this.#executor, error, "was changed or removed");
+    // The frames are all the engine's. They would keep the executor in memory, and triple the size of a blocked run.
+    error.stack = `${error.name}: ${error.message}`;
+    return error;
   }
 
   /** Builds the error for a function that awaits something that cannot be replayed. */

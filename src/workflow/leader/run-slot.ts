@@ -29,6 +29,8 @@ export class RunSlot {
   readonly tasks: SmallMap<Task> = new SmallMap();
   /** Null while the run is out of memory, or its definition is not registered. */
   executor: RunExecutor | null = null;
+  /** Why the run is blocked on this node; null if it is not. It outlives an eviction, so that blocked runs take little memory. */
+  blockedBy: Error | null = null;
   /** Events applied during a hydration, which the new executor gets after the history that is being read; null at other times. */
   buffered: RunEvent[] | null = null;
   /** True while the run waits for its hydration after a crash loop. Runs are then loaded one at a time, to find the one that crashes. */
@@ -81,10 +83,11 @@ export class RunSlot {
     this.#term = null;
   }
 
-  /** Discards the executor, and the leader's notes on it. */
+  /** Discards the executor, the error that blocked it, and the leader's notes on it. */
   dropExecutor(): void {
     const { executor } = this;
     this.executor = null;
+    this.blockedBy = null;
     this.#term = this.#term?.withoutExecutor() ?? null;
     executor?.drop();
   }
@@ -119,7 +122,8 @@ export class RunSlot {
 
   /** True if the function has consumed its events through the given seq, or waiting is pointless because it is halted or paused. */
   isSettled(through: number = Infinity): boolean {
-    if (this.executor === null || this.#term?.unfinishedTurns) return false;
+    if (this.executor === null) return this.blockedBy !== null;
+    if (this.#term?.unfinishedTurns) return false;
     const { state, consumedThrough } = this.executor;
     if (state === "ready" || state === "turn" || state === "evaluating") return false;
     if (state !== "idle" || this.executor.pause.defersEvents) return true;
@@ -144,6 +148,7 @@ export class RunSlot {
   /** True if the slot has nothing that cannot be rebuilt from the state, so that it can be deleted. */
   get isEmpty(): boolean {
     if (this.progress.state !== "evicted" || this.onSettled !== null) return false;
+    if (this.blockedBy !== null) return false;
     return !this.isRecovering && this.closures === 0 && this.tasks.size === 0;
   }
 }

@@ -9,6 +9,7 @@ import type { WorkflowContext } from "../../../src/api/context.ts";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import { TestCluster } from "../../../src/testing/test-cluster.ts";
 import { TestRuntime } from "../../../src/testing/test-runtime.ts";
+import { silentLogger } from "../../../src/util/logger.ts";
 import { noGuard } from "../../../src/workflow/execution/run-guard.ts";
 import { TurnQueue, type TurnTaker } from "../../../src/workflow/execution/turn-queue.ts";
 import { LoopScheduler } from "../../support/loop-scheduler.ts";
@@ -70,6 +71,22 @@ describe.each([
       range(20).map((at) => ({ input: { at } })),
     );
     await runtime.sleep("5s");
+    await expect.poll(countKept, SOON).toBe(0);
+  });
+
+  test.each([
+    { change: "renames a step", body: (ctx: WorkflowContext) => ctx.step("other", () => 1) },
+    { change: "throws", body: () => Promise.reject(new TypeError("no address")) },
+  ])("blocked runs are garbage after a deployment that $change", async ({ body }) => {
+    const before = keeper((ctx) => ctx.step("work", () => 1).then(() => ctx.sleep("1s")));
+    const options = { idleEviction: "100ms", logger: silentLogger } as const;
+    await using runtime = await kind.open({ workflows: [before.workflow], ...options });
+    for (const at of range(20)) await runtime.startWorkflow(before.workflow, { at });
+    await runtime.sleep("500ms");
+    const { workflow, countKept } = keeper(body);
+    await runtime.restart({ workflows: [workflow] });
+    await runtime.sleep("5s");
+    expect((await runtime.listRuns({ needsLook: true })).runs).toHaveLength(20);
     await expect.poll(countKept, SOON).toBe(0);
   });
 });
