@@ -8,7 +8,6 @@ import type { RunAnswer, RunsAnswer } from "../http/answers.ts";
 import type { ActiveRun } from "../machine/effects.ts";
 import { Machine } from "../machine/machine.ts";
 import { LIST_RUNS_MAX } from "../model/base/limits.ts";
-import { isEngineKey } from "../model/base/operation-key.ts";
 import type { RunEvent } from "../model/history-event.ts";
 import { parseRecording, RECORDING_TYPE } from "../model/recorded-history.ts";
 import { decodeRunEvents } from "../model/run-record.ts";
@@ -27,6 +26,7 @@ import { invariant } from "../util/assert.ts";
 import { fileText } from "../util/file-text.ts";
 import { silentLogger } from "../util/logger.ts";
 import { loadState } from "../workflow/apply/apply-loop.ts";
+import { type KnownRun, keysOf, knownFromState } from "../workflow/execution/replay-verdict.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 
@@ -36,21 +36,8 @@ export interface SourceFlags extends ServerFlags {
   readonly encryptionKeyFile?: string | undefined;
 }
 
-/** A history, and what its source knows about the operations that have not ended. */
-export interface SourceRun {
-  readonly events: readonly RunEvent[];
-  /** Null for a recording, which does not contain it. */
-  readonly runNumber: number | null;
-  /** Keys of the operations that the run is known to wait for. */
-  readonly pending: readonly string[];
-  /** Keys of the operations that have a record in the state: timers, retries and children. They decide what a marker returns. */
-  readonly recorded: readonly string[];
-  /** True if `pending` is complete. Only a node that executes the run knows that. */
-  readonly isComplete: boolean;
-  /** Seq at which the run was suspended. Only a data directory shows it. */
-  readonly suspendedThrough?: number | null;
-  /** Keys of running children that have no cancel request. Only a node shows them. */
-  readonly uncancelled?: readonly string[];
+/** A run from one of the sources. */
+export interface SourceRun extends KnownRun {
   readonly file?: string;
 }
 
@@ -145,11 +132,6 @@ async function nodeRun(client: ApiClient, name: RunName): Promise<SourceRun | nu
   }
 }
 
-/** Omits the keys that the engine uses for the run itself, such as `$timeout`. */
-function keysOf(operations: Iterable<{ readonly key: string }>): string[] {
-  return Array.from(operations, ({ key }) => key).filter((key) => !isEngineKey(key));
-}
-
 /** Opens the storage of a stopped node. Returns null if a node has it open. */
 async function openStopped(dataDir: string, flags: SourceFlags): Promise<NodeStore | null> {
   // Opening would create what is missing.
@@ -191,15 +173,8 @@ async function* storedRuns(store: GroupStore): AsyncGenerator<SourceRun> {
     if (entry.type !== "normal" || entry.data.length === 0) continue;
     overlay.apply(machine.apply({ index, bytes: entry.data }).changes, index);
   }
-  for (const run of machine.activeRuns()) {
-    const recorded = keysOf(run.pendingOperations());
-    const pending = recorded.filter((key) => machine.operation(run, key)?.isSettled !== true);
-    const events = storedEvents(overlay, run, store.group);
-    const { runNumber } = run;
-    // A queued fork counts as suspended, although no leader has executed it.
-    const suspendedThrough = run.is("queuedFork") ? null : run.suspendedThrough;
-    yield { events, runNumber, pending, recorded, isComplete: false, suspendedThrough };
-  }
+  for (const run of machine.activeRuns())
+    yield knownFromState(run, storedEvents(overlay, run, store.group));
 }
 
 /** Reads by key, because each scan of the overlay visits all of its rows. */

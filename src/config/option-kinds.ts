@@ -44,6 +44,7 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
   ["onStuckTurn", "choice"],
   ["stallTimeout", "duration"],
   ["idleEviction", "duration"],
+  ["checkSleepingRuns", "switch"],
   ["maxResidentRuns", "number"],
   ["maxResidentBytes", "bytes"],
   ["stepConcurrency", "number"],

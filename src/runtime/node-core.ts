@@ -60,6 +60,8 @@ export interface ExecutionOptions {
   readonly redactErrors?: boolean | undefined;
   readonly replay: "onEviction" | "always";
   readonly idleEvictionMs: number;
+  /** @defaultValue true */
+  readonly checkSleepingRuns?: boolean | undefined;
   /** @defaultValue 15 s */
   readonly stallTimeoutMs?: number | undefined;
   /** Time for which a worker may block its main thread, in ms. @defaultValue 0 */

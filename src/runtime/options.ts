@@ -144,6 +144,11 @@ export interface RuntimeOptions<L = Logger> {
   /** Time after which a waiting run is evicted from memory. Its next event loads it again. @defaultValue 1 min */
   idleEviction?: Duration | undefined;
   /**
+   * Whether a new leader replays a few sleeping runs of each workflow version, in memory and without any effect, and reports those that do
+   * not fit its code. @defaultValue true
+   */
+  checkSleepingRuns?: boolean | undefined;
+  /**
    * Maximum number of runs cached in memory. Above it, waiting runs are evicted immediately, also those whose steps wait for
    * `stepConcurrency` or a queue. A run with a step in flight stays, and woken runs wait for room. New runs wait only if the heap is
    * nearly full too. @defaultValue 10,000
@@ -280,6 +285,7 @@ const KEYS = {
     "onStuckTurn",
     "stallTimeout",
     "idleEviction",
+    "checkSleepingRuns",
     "maxResidentRuns",
     "maxResidentBytes",
     "stepConcurrency",
@@ -401,6 +407,7 @@ export function checkExecution(
     stallTimeoutMs: checkStallTimeout(options.stallTimeout ?? "15s"),
     watchdogMs: parseDuration(options.watchdog ?? "15s", "watchdog"),
     idleEvictionMs: parseDuration(options.idleEviction ?? "1m", "idleEviction"),
+    checkSleepingRuns: checkFlag("checkSleepingRuns", options.checkSleepingRuns ?? true),
     maxResidentRuns: checkCount("maxResidentRuns", options.maxResidentRuns ?? 10_000, 1),
     maxResidentBytes: checkSize(
       "maxResidentBytes",

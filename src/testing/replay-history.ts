@@ -7,10 +7,10 @@ import { type AnyWorkflow, definitionDetails, describeDefinition } from "../api/
 import type { HistoryEvent } from "../api/description.ts";
 import { originalOf } from "../api/history-view.ts";
 import { describeValue } from "../api/options.ts";
-import { InvalidArgumentError, NonDeterminismError } from "../errors/index.ts";
+import { InvalidArgumentError } from "../errors/index.ts";
 import type { ActiveRun } from "../machine/effects.ts";
 import { PAYLOAD_BYTES_MAX } from "../model/base/limits.ts";
-import { type RunStart, TIMEOUT_KEY } from "../model/commands/command.ts";
+import type { RunStart } from "../model/commands/command.ts";
 import type { RunEvent } from "../model/history-event.ts";
 import {
   invalidHistory,
@@ -20,10 +20,9 @@ import {
 } from "../model/recorded-history.ts";
 import { systemScheduler } from "../util/scheduler.ts";
 import { asActive, ReplayedRun } from "../workflow/execution/ended-runs.ts";
-import type { RunExecutor } from "../workflow/execution/executor.ts";
 import type { ExecutorSettings } from "../workflow/execution/executor-owner.ts";
 import type { RegisteredWorkflow } from "../workflow/execution/registry.ts";
-import { isRunEnding } from "../workflow/execution/run-ending.ts";
+import { feedHistory } from "../workflow/execution/replay-verdict.ts";
 import { noGuard } from "../workflow/execution/run-guard.ts";
 import { StepOptionsReader } from "../workflow/execution/step-options.ts";
 import type { DeterminismMismatch } from "../workflow/execution/verification.ts";
@@ -103,30 +102,6 @@ export function openReplay(
   });
 }
 
-/**
- * Feeds a whole history, and checks its end if it has one. Returns the number of events fed. Rejects if the run would be blocked. `pending`
- * has the keys of the operations that the run is known to wait for.
- */
-export async function feedHistory(
-  replay: ReplayedRun,
-  events: readonly RunEvent[],
-  pending: readonly string[] = [],
-): Promise<number> {
-  const last = events.at(-1);
-  if (last === undefined || !isEnd(last)) {
-    await replay.feed(events);
-    const { call } = replay.executor;
-    const missing =
-      call.throws?.checkMissing((key) => pending.includes(key)) ?? call.graph?.findMissing?.();
-    if (missing && !missing.becomesDeadLetter) throw call.useThrows().errorFor(missing);
-    return events.length;
-  }
-  await replay.feed(events.slice(0, -1));
-  await replay.runToEnd();
-  checkEnd(replay.executor, last);
-  return events.length - 1;
-}
-
 /** Returns the first command of a history. @throws {InvalidArgumentError} if it is not the start of a run. */
 export function checkStart(events: readonly RunEvent[]): RunStart {
   const command = events[0]?.command;
@@ -153,34 +128,6 @@ function runOf(events: readonly RunEvent[], runNumber: number): ActiveRun {
     retentionMs: null,
     flags: 0,
   });
-}
-
-function isEnd({ command }: RunEvent): boolean {
-  return isRunEnding(command) || (command.type === "TimerFired" && command.key === TIMEOUT_KEY);
-}
-
-/**
- * Checks the end of the history. The function of a completed run must have returned the same result, and that of a run that continued as
- * new must do so again.
- */
-function checkEnd(executor: RunExecutor, last: RunEvent): void {
-  const { type } = last.command;
-  // A run may have ended without its handlers.
-  const isMissed =
-    (type === "RunComplete" && !executor.call.hasEnded) ||
-    // A debounced start of another version continues a run whose function was never called.
-    (type === "RunContinueAsNew" && executor.call.isCalled && executor.call.ending?.type !== type);
-  if (isMissed) {
-    const { workflowId, workflowName, workflowVersion } = executor.run;
-    throw new NonDeterminismError({
-      workflowId,
-      expectedKey: type,
-      createdKeys: Array.from(executor.operations.pending(), ({ key }) => key),
-      historyIndex: last.seq,
-      definition: `${workflowName} version ${workflowVersion}`,
-    });
-  }
-  executor.close(type, last);
 }
 
 /** The events of `run.history()`. */

@@ -50,6 +50,7 @@ export interface TestRuntimeOptions<L = Logger>
     | "verifyDeterminism"
     | "nonDeterministicCall"
     | "idleEviction"
+    | "checkSleepingRuns"
     | "maxResidentRuns"
     | "maxResidentBytes"
     | "stepConcurrency"
@@ -85,6 +86,7 @@ export const TEST_OPTIONS: { readonly known: readonly string[] } = {
     "verifyDeterminism",
     "nonDeterministicCall",
     "idleEviction",
+    "checkSleepingRuns",
     "maxResidentRuns",
     "maxResidentBytes",
     "stepConcurrency",

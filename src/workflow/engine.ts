@@ -31,6 +31,7 @@ import {
   type StepsOnNode,
   stepsOnNode,
 } from "./cache/run-status.ts";
+import { SleepingRuns, type SleepingRunsDependencies } from "./cache/sleeping-runs.ts";
 import {
   type ExecutorOwner,
   RunExecutor,
@@ -63,6 +64,8 @@ export type {
 
 const CHANGED_CODE_FIX =
   "if the code has changed, guard the change with ctx.isPatched, or restore the code and register the change as a new version; " +
+  "if the run began under a change that had no marker, guard that change with " +
+  "ctx.isPatched(id) || (ctx.now() >= deployedAt && ctx.now() < rolledBackAt), and take the times from raftwork replay; " +
   "or terminate the run; in development, start with an empty data directory";
 
 /** Connects the cache, the executors, the dispatcher and the worker side, and is the apply loop's entry point to all of them. */
@@ -71,6 +74,7 @@ export class WorkflowEngine implements ExecutorOwner {
   readonly assigned: AssignedSteps | null;
   readonly settings: EngineSettings;
   readonly runStatus: RunStatusReader;
+  readonly sleepingRuns: SleepingRuns;
   readonly progress: ProgressWatch;
   readonly awaitedRuns: AwaitedRuns;
   readonly #logger: Logger;
@@ -91,7 +95,7 @@ export class WorkflowEngine implements ExecutorOwner {
   #formerSuspects: RunName[] = [];
   #stopped = false;
 
-  constructor(options: EngineOptions & QueueWatchDependencies) {
+  constructor(options: EngineOptions & QueueWatchDependencies & SleepingRunsDependencies) {
     const { scheduler, logger, settings, onFatal } = options;
     this.settings = settings;
     this.awaitedRuns = options.awaitedRuns;
@@ -139,19 +143,19 @@ export class WorkflowEngine implements ExecutorOwner {
       dispatcher: this.#dispatcher,
       slots: this.#slots,
     });
+    const cache = { slots: this.#slots, cachedRuns: this.#cachedRuns };
+    this.sleepingRuns = new SleepingRuns({ ...options, ...cache });
     this.runStatus = new RunStatusReader({
+      ...cache,
       registry: options.registry,
-      slots: this.#slots,
-      cachedRuns: this.#cachedRuns,
-      isStopped: () => this.#stopped,
+      sleepingRuns: this.sleepingRuns,
     });
     this.progress = this.#progressWatch(options);
     this.assigned = steps === null ? null : this.#assignedSteps(options, { self, steps });
     this.#effects = new AppliedEffects({
       assigned: this.assigned,
-      slots: this.#slots,
+      ...cache,
       dispatcher: this.#dispatcher,
-      cachedRuns: this.#cachedRuns,
       listener: options.listener,
       logger,
     });
@@ -208,7 +212,13 @@ export class WorkflowEngine implements ExecutorOwner {
    */
   query<T>(run: RunName, question: (executor: RunExecutor) => T): Promise<QueryResult<T>> {
     if (this.#stopped) return Promise.reject(new RuntimeClosedError());
-    return queryRun(run, { slots: this.#slots, cachedRuns: this.#cachedRuns, question });
+    const { sleepingRuns } = this;
+    return queryRun(run, {
+      slots: this.#slots,
+      cachedRuns: this.#cachedRuns,
+      sleepingRuns,
+      question,
+    });
   }
 
   /**
@@ -279,6 +289,7 @@ export class WorkflowEngine implements ExecutorOwner {
       if (run.workflowName === name && run.workflowVersion === version)
         this.#cachedRuns.definitionAdded(slot);
     }
+    this.sleepingRuns.definitionAdded(name, version);
   }
 
   /** Handles the effects of an applied batch. The resulting turns are scheduled together, because that takes fewer macrotasks. */
@@ -319,6 +330,7 @@ export class WorkflowEngine implements ExecutorOwner {
         this.#stepTurn(slot, () => this.#dispatcher.maybeDispatch(slot, executor));
     }
     this.#cachedRuns.replayNext();
+    this.sleepingRuns.start(term);
   }
 
   /** Called on the leader when the hold of the cluster has ended: dispatches each run again, once it has consumed all its events. */
@@ -341,6 +353,7 @@ export class WorkflowEngine implements ExecutorOwner {
   lostLeadership(): void {
     this.#dispatcher.end(this.#slots.values());
     this.progress.clear();
+    this.sleepingRuns.stop();
     for (const slot of this.#slots.values()) {
       const { executor } = slot;
       if (executor === null) continue;
@@ -403,6 +416,7 @@ export class WorkflowEngine implements ExecutorOwner {
     if (!this.#stopped) {
       this.#stopped = true;
       this.#turns.stop();
+      this.sleepingRuns.stop();
       this.#dispatcher.abort(this.#slots.values(), reason);
       this.#stopWatching();
       await this.assigned?.stop(reason);
@@ -447,6 +461,7 @@ export class WorkflowEngine implements ExecutorOwner {
     this.#logger.error({ ...fields, err: error }, "run blocked on this node");
     this.#listener.runBlocked(run, error);
     if (slot === undefined) return;
+    this.sleepingRuns.blocked(run);
     this.#settled(slot);
     this.#cachedRuns.replayNext();
   }

@@ -125,6 +125,10 @@ export class CachedRuns {
     return this.#eviction.size;
   }
 
+  get isStopped(): boolean {
+    return this.#stopped;
+  }
+
   definitionOf({ run }: Pick<RunSlot, "run">): RegisteredWorkflow | undefined {
     return this.#options.registry.get(run.workflowName, run.workflowVersion);
   }
@@ -323,6 +327,15 @@ export class CachedRuns {
     this.#hydration.read({ run, through, isRequested, onRead });
   }
 
+  /** Reads the history of a run without loading the run. Returns null if `isRequested` turns false first, or the read is dropped. */
+  readHistory(run: ActiveRun, isRequested: () => boolean): Promise<readonly RunEvent[] | null> {
+    if (this.#stopped) return Promise.resolve(null);
+    return new Promise((onRead) => {
+      const request = { run, through: run.lastSeq, onRead, onDropped: () => onRead(null) };
+      this.#hydration.read({ ...request, isRequested: () => !this.#stopped && isRequested() });
+    });
+  }
+
   /** Passes an event, such as a signal, to the run's executor. An evicted run is hydrated, which reads the event too. */
   append(slot: RunSlot, event: RunEvent): void {
     const { run, executor, progress } = slot;
@@ -517,6 +530,8 @@ interface HydrationRequest {
   /** False once the run has ended, after which its history may be deleted. */
   readonly isRequested: () => boolean;
   readonly onRead: (events: readonly RunEvent[]) => void;
+  /** Called instead of `onRead` if the history is not delivered. */
+  readonly onDropped?: () => void;
 }
 
 /** Reads by key are synchronous, so after this many, hydration yields to the event loop. */
@@ -563,7 +578,9 @@ export class Hydration {
 
   /** Drops the queued requests, because the state has been replaced. */
   clear(): void {
+    const waiting = this.#waiting;
     this.#waiting = new Fifo();
+    for (let one = waiting.take(); one !== undefined; one = waiting.take()) one.onDropped?.();
   }
 
   /** Drops the queued requests and waits for the reads in flight. */
@@ -588,15 +605,15 @@ export class Hydration {
     }
   }
 
-  async #read({ run, through, isRequested, onRead }: HydrationRequest): Promise<void> {
+  async #read({ run, through, isRequested, onRead, onDropped }: HydrationRequest): Promise<void> {
     if (this.#keyedReads >= KEYED_READS_MAX) await this.#nextIteration();
-    if (!isRequested()) return;
+    if (!isRequested()) return onDropped?.();
     let events = await (through < this.#keyedEventsMax
       ? this.#eventsByKey(run, through)
       : this.#eventsIn(historyOf(run, { through })));
     // If the run has ended meanwhile, its history may have been packed into the row of its last event, beyond `through`. Read that.
     if (events.length === 0) events = (await this.#eventsIn(historyOf(run))).slice(0, through + 1);
-    if (!isRequested()) return;
+    if (!isRequested()) return onDropped?.();
     invariant(
       events.length === through + 1,
       `run ${run.runNumber} of ${run.workflowId} has ${events.length} events, expected ${through + 1}`,

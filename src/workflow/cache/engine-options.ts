@@ -85,6 +85,8 @@ export interface EngineSettings extends ExecutorSettings {
   /** `always` replays a run's function after every event, to expose nondeterministic code. `onEviction` is normal operation. */
   readonly replay: "onEviction" | "always";
   readonly idleEvictionMs: number;
+  /** Whether a new leader replays a sample of the suspended runs. @defaultValue true */
+  readonly checkSleepingRuns?: boolean | undefined;
   /** The leader reports a stall when work that is due has made no progress for this long, in ms. @defaultValue 15 s */
   readonly stallTimeoutMs?: number | undefined;
   /** Time for which a worker may block its main thread, in ms. An assignment that waits no longer is not a stall. @defaultValue 0 */

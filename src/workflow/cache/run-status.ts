@@ -6,7 +6,11 @@
  * nothing that it has computed is reported. A follower without a run's definition reports what the state shows, because others run it.
  */
 import type { RunSummary, StepWait } from "../../api/description.ts";
-import { WorkflowNotRegisteredError } from "../../errors/index.ts";
+import {
+  NonDeterminismError,
+  RuntimeClosedError,
+  WorkflowNotRegisteredError,
+} from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { waitingQueueEntry } from "../../machine/queues.ts";
 import { isGraph } from "../../model/base/names.ts";
@@ -20,6 +24,7 @@ import type { RunSlot } from "../leader/run-slot.ts";
 import type { AssignedAttempt } from "../worker/assigned-attempt.ts";
 import type { CachedRuns } from "./cached-runs.ts";
 import type { RunSlots } from "./run-slots.ts";
+import { noteOn, type SampledRun, type SleepingRuns } from "./sleeping-runs.ts";
 
 /** What `inspect` finds out about a run. It can differ between nodes, because each executes the function with its own code. */
 export interface RunInspection {
@@ -34,28 +39,33 @@ export interface RunInspection {
   readonly mapItems?: number | undefined;
 }
 
+/** Why a run is blocked, or would go another way. */
+export interface Divergence extends Pick<SampledRun, "cause" | "divergedAt"> {
+  /** For a run of the leader's sample, a sentence that says how many others may be affected. */
+  readonly sampleNote: string | undefined;
+}
+
 interface RunStatusReaderOptions {
   readonly slots: RunSlots;
   readonly cachedRuns: CachedRuns;
+  readonly sleepingRuns: SleepingRuns;
   readonly registry: Pick<Registry, "get">;
-  /** True once the engine has stopped. `inspect` must not wait for a hydration then, because none would happen. */
-  readonly isStopped: () => boolean;
 }
 
 /** Reads what the state alone cannot tell about active runs. Only `inspect` hydrates a run; the other methods are cheap. */
 export class RunStatusReader {
   /** Only `QueueWatch` changes it. */
   stalled: StalledRuns = new Map();
+  readonly sleepingRuns: SleepingRuns;
   readonly #slots: RunSlots;
   readonly #cachedRuns: CachedRuns;
   readonly #registry: RunStatusReaderOptions["registry"];
-  readonly #isStopped: () => boolean;
 
   constructor(options: RunStatusReaderOptions) {
+    this.sleepingRuns = options.sleepingRuns;
     this.#slots = options.slots;
     this.#cachedRuns = options.cachedRuns;
     this.#registry = options.registry;
-    this.#isStopped = options.isStopped;
   }
 
   isRegistered({ name, version }: { readonly name: string; readonly version: number }): boolean {
@@ -89,20 +99,34 @@ export class RunStatusReader {
     return this.#slots.get(run)?.blockedBy ?? null;
   }
 
+  /** Returns how a run differs from the code, if it is blocked here or the leader has found that in its sample; otherwise null. */
+  divergenceOf(run: RunName): Divergence | null {
+    const error = this.#slots.get(run)?.blockedBy;
+    const found = this.sleepingRuns.findingOf(run);
+    const sampleNote = found && noteOn(found);
+    if (!error)
+      return found ? { cause: found.cause, divergedAt: found.divergedAt, sampleNote } : null;
+    const divergedAt = error instanceof NonDeterminismError ? error.divergedAt : null;
+    return { cause: `${error.name}: ${error.message}`, divergedAt, sampleNote };
+  }
+
   blockedRuns(): Iterable<ActiveRun> {
     return this.#slots.blocked();
   }
 
-  /** Returns a run's status and pending operations. Hydrates the run if needed. */
+  /** Returns a run's status and pending operations. Hydrates the run if needed, unless it sleeps and would go another way. */
   async inspect(run: RunName): Promise<RunInspection> {
-    const waitingFor = this.waitingFor(run);
     const active = this.#slots.active(run);
+    const isInDoubt = active !== undefined && this.sleepingRuns.isInDoubt(active);
+    const staysAsleep =
+      isInDoubt && (await this.sleepingRuns.readAsleep(active, () => {})) !== null;
+    const waitingFor = this.waitingFor(run);
     const hasCode = active && this.#cachedRuns.definitionOf({ run: active }) !== undefined;
     // A run that waits in a queue or for memory has nothing in flight, so it is not worth loading. In the other two cases it
     // cannot be loaded.
     const isHere =
-      !this.#isStopped() && hasCode && waitingFor !== "queue" && waitingFor !== "memory";
-    const slot = isHere ? this.#slots.wake(run) : undefined;
+      !this.#cachedRuns.isStopped && hasCode && waitingFor !== "queue" && waitingFor !== "memory";
+    const slot = isHere && !staysAsleep ? this.#slots.wake(run) : undefined;
     if (slot !== undefined) {
       this.#cachedRuns.hydrate(slot);
       if (!slot.isSettled()) {
@@ -194,6 +218,7 @@ export type QueryResult<T> =
 interface RunQueryOptions<T> {
   readonly slots: RunSlots;
   readonly cachedRuns: CachedRuns;
+  readonly sleepingRuns: SleepingRuns;
   /** Reads the answer from the executor. Called between two turns, so that it never sees a half-processed event. */
   readonly question: (executor: RunExecutor) => T;
 }
@@ -203,11 +228,17 @@ export async function queryRun<T>(
   run: RunName,
   options: RunQueryOptions<T>,
 ): Promise<QueryResult<T>> {
-  const { slots, cachedRuns, question } = options;
+  const { slots, cachedRuns, sleepingRuns, question } = options;
   const active = slots.active(run);
   if (active === undefined) return { type: "moved" };
   if (cachedRuns.definitionOf({ run: active }) === undefined) {
     return { type: "unable", blockedBy: null };
+  }
+  if (sleepingRuns.isInDoubt(active)) {
+    const asleep = await sleepingRuns.readAsleep(active, question);
+    if (asleep !== null) return { type: "answered", answer: asleep.answer };
+    // The node may have stopped meanwhile, and would never load the run.
+    if (cachedRuns.isStopped) throw new RuntimeClosedError();
   }
   const slot = slots.wake(run);
   if (slot === undefined) return { type: "moved" };

@@ -273,6 +273,12 @@ export class ReplayedRun implements ExecutorOwner {
     }
   }
 
+  /** If non-durable awaits are allowed, gives the function time to return from one, as an executor does before it blocks a run. */
+  async afterForeignAwaits(): Promise<void> {
+    if (this.settings.nonDurableAwait === "error") return;
+    await new Promise<void>((resolve) => this.delay(resolve, this.settings.foreignAwaitMs));
+  }
+
   /** Resolves outside of the last turn's macrotask, in which the caller's own unhandled rejections would be taken for the function's. */
   afterTurn(): Promise<void> {
     return this.#turns.afterTurn();

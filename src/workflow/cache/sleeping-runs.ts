@@ -1,0 +1,324 @@
+/**
+ * SleepingRuns makes a bad deployment visible although no run wakes. New code reaches a suspended run only with its next event, which may
+ * be a month away. So a new leader replays a sample of the suspended runs of each workflow version, in memory and without any effect.
+ *
+ * - If a history does not fit the code, the leader loads that run, which is then blocked as usual.
+ * - If a run would go another way from where it sleeps, it is only reported. Loading it would execute the new code, which may be a mistake.
+ *
+ * The leader sends its report to the other nodes, and each drops it when the next term starts.
+ *
+ * An operator will look at the runs of a reported version, and `raftwork replay` looks at all of them. That must not execute the code
+ * either, so `readAsleep` answers for such a run from a replay in memory.
+ */
+import type { ActiveRun } from "../../machine/effects.ts";
+import { deferredAfter } from "../../machine/queues.ts";
+import { isBuiltIn, isGraph } from "../../model/base/names.ts";
+import { START_KEY } from "../../model/commands/command.ts";
+import { failureOf } from "../../model/failure.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
+import type { TimerHandle } from "../../util/scheduler.ts";
+import { ReplayedRun } from "../execution/ended-runs.ts";
+import type { RunExecutor } from "../execution/executor.ts";
+import { knownFromState, type Verdict, verdictOf } from "../execution/replay-verdict.ts";
+import type { CachedRuns } from "./cached-runs.ts";
+import type { EngineOptions } from "./engine-options.ts";
+import { isRecordedAsSuspended } from "./eviction.ts";
+import type { RunSlots } from "./run-slots.ts";
+
+/** A run of the sample that does not fit the leader's code. */
+export interface SampledRun extends RunName {
+  /** Its workflow version, as `versionOf` names it. */
+  readonly version: string;
+  readonly outcome: "blocked" | "diverges";
+  /** The blocking error, or how the run would go another way. */
+  readonly cause: string;
+  readonly divergedAt: number | null;
+  /** Seq of the run's last event at the check. */
+  readonly lastSeq: number;
+  /** Number of runs that slept in its workflow version at the check. */
+  readonly sleeping: number;
+}
+
+/** What a leader has found so far. */
+export interface SampleReport {
+  readonly term: number;
+  /** The workflow versions with a finding. They stay when the sampled runs have woken, because others sleep on. */
+  readonly versions: readonly string[];
+  readonly runs: readonly SampledRun[];
+}
+
+/** The part of the group that only this check needs. */
+export interface SleepingRunsDependencies {
+  readonly sendSample: (report: SampleReport) => void;
+}
+
+interface SleepingRunsOptions extends EngineOptions, SleepingRunsDependencies {
+  readonly slots: RunSlots;
+  readonly cachedRuns: CachedRuns;
+}
+
+interface Candidate extends Pick<SampledRun, "sleeping"> {
+  readonly run: ActiveRun;
+}
+
+/** Number of runs that are replayed of each version, spread from its oldest run to its newest. */
+const SAMPLE_RUNS = 8;
+/** Time from the election to the check, in ms, so that the runs with work to do come first. */
+const DELAY_MS = 2000;
+/** Interval at which the leader repeats its report, in ms, for the nodes that have missed it. */
+const RESEND_MS = 3000;
+const FOUND =
+  "a sample of the sleeping runs does not fit this code; `raftwork replay` checks all of them";
+
+/** Checks the sample while this node leads, and keeps the leader's report on every node. */
+export class SleepingRuns {
+  readonly #options: SleepingRunsOptions;
+  /** The newest term that this node knows. The report belongs to it. */
+  #term = 0;
+  #versions = new Set<string>();
+  /** By workflow id. */
+  #found = new Map<string, SampledRun>();
+  /** The replays of this leader's check; null on a follower. A check goes on only while its own set is here. */
+  #check: Set<ReplayedRun> | null = null;
+  #checkTimer: TimerHandle | null = null;
+  #sendTimer: TimerHandle | null = null;
+  /** The last call of `readAsleep`. They take turns, because each has a whole history in memory. */
+  #reading: Promise<unknown> = Promise.resolve();
+
+  constructor(options: SleepingRunsOptions) {
+    this.#options = options;
+  }
+
+  /** Starts the check. Called when this node leads. */
+  start(term: number): void {
+    this.termKnown(term);
+    this.#startCheck();
+  }
+
+  /** Starts the check over, because a workflow version has been registered or replaced. */
+  definitionAdded(workflowName: string, workflowVersion: number): void {
+    if (this.#check === null) return;
+    const version = versionOf({ workflowName, workflowVersion });
+    for (const found of this.#found.values())
+      if (found.version === version) this.#found.delete(found.workflowId);
+    this.stop();
+    this.#check = new Set();
+    // Workflows are registered many at a time, and choosing a sample visits every run.
+    this.#checkTimer = this.#options.housekeeping.setTimeout(() => this.#startCheck(), 0);
+    if (this.#versions.size > 0) this.#send();
+  }
+
+  /** Abandons the check, and stops sending its report. */
+  stop(): void {
+    for (const replayed of this.#check ?? []) replayed.close();
+    this.#check = null;
+    for (const timer of [this.#checkTimer, this.#sendTimer])
+      if (timer !== null) this.#options.housekeeping.clearTimeout(timer);
+    this.#checkTimer = this.#sendTimer = null;
+  }
+
+  /** Drops the report of an earlier term, because the next leader may have other code. */
+  termKnown(term: number): void {
+    if (term > this.#term) this.#replace({ term, versions: [], runs: [] });
+  }
+
+  receive(report: SampleReport): void {
+    if (report.term >= this.#term) this.#replace(report);
+  }
+
+  /** Called when a run is blocked on this node. If it is one of the sample, the other nodes learn of it. */
+  blocked(run: RunName): void {
+    if (this.#check !== null && this.findingOf(run) !== undefined) this.#send();
+  }
+
+  /** Returns what the leader has found in a run, for as long as that holds. */
+  findingOf(name: RunName): SampledRun | undefined {
+    const found = this.#found.get(name.workflowId);
+    const run = found?.runNumber === name.runNumber ? this.#options.slots.active(name) : undefined;
+    if (found === undefined || run === undefined) return undefined;
+    const error = this.#check === null ? undefined : this.#options.slots.get(run)?.blockedBy;
+    if (error) return { ...found, outcome: "blocked", cause: `${error.name}: ${error.message}` };
+    const holds =
+      found.outcome === "blocked" ? this.#check === null : run.lastSeq === found.lastSeq;
+    return holds ? found : undefined;
+  }
+
+  /** Returns the findings that still hold. */
+  findings(): SampledRun[] {
+    return [...this.#found.values()].flatMap((found) => this.findingOf(found) ?? []);
+  }
+
+  /** True if a run sleeps in a version with a finding. A caller that only reads it must then try `readAsleep` before it loads the run. */
+  isInDoubt(run: ActiveRun): boolean {
+    return this.#versions.size > 0 && this.#versions.has(versionOf(run)) && this.#isAsleep(run);
+  }
+
+  /** Reads the function of a run that would go another way, from a replay in memory. Returns null if the run can be loaded without harm. */
+  readAsleep<T>(
+    run: ActiveRun,
+    read: (executor: RunExecutor) => T,
+  ): Promise<{ readonly answer: T } | null> {
+    const reading = this.#reading.then(() =>
+      // A caller is waiting, so the function gets no time for non-durable awaits.
+      this.#replay(run, { foreignAwaitMs: 0 }, ({ outcome }, executor) =>
+        outcome === "same" || executor.blockedBy !== null ? null : { answer: read(executor) },
+      ),
+    );
+    this.#reading = reading.catch(() => {});
+    return reading;
+  }
+
+  #startCheck(): void {
+    const { settings, guard, housekeeping, onFatal } = this.#options;
+    // After repeated crashes, nothing is executed that need not be. The check itself may have been their cause.
+    if (settings.checkSleepingRuns === false || guard.isRecovering) return;
+    const check = (this.#check = new Set());
+    // The sample is chosen at once, because a run that this leader suspends has met its code already.
+    const sample = this.#sample();
+    if (sample.length === 0) return;
+    this.#checkTimer = housekeeping.setTimeout(() => {
+      this.#checkAll(sample, check).catch(onFatal);
+    }, DELAY_MS);
+  }
+
+  #replace({ term, versions, runs }: SampleReport): void {
+    this.#term = term;
+    this.#versions = new Set(versions);
+    this.#found = new Map(runs.map((run) => [run.workflowId, run]));
+  }
+
+  /** True if the function of a run has started and waits for its next event, and this node's code has not met the run. */
+  #isAsleep(run: ActiveRun): boolean {
+    if (!isRecordedAsSuspended(run) || deferredAfter(run) !== null) return false;
+    const isLoaded = this.#options.slots.get(run)?.isEmpty === false;
+    return !isLoaded && run.pending(START_KEY) === undefined;
+  }
+
+  /** Returns the sample of all versions, the shortest histories first. */
+  #sample(): Candidate[] {
+    const { runs, guard, settings } = this.#options;
+    const byVersion = new Map<string, ActiveRun[]>();
+    const suspected = new Set<string>();
+    for (const run of runs.activeRuns()) {
+      // A version that has hung or crashed the process once would do so at every start.
+      if (guard.suspicionOf(run) !== null) suspected.add(versionOf(run));
+      if (!isRecordedAsSuspended(run) || isBuiltIn(run.workflowName)) continue;
+      const version = versionOf(run);
+      if (!byVersion.has(version)) byVersion.set(version, []);
+      byVersion.get(version)?.push(run);
+    }
+    const bytesMax = (settings.maxResidentBytes ?? Infinity) / 2;
+    const fits = (run: ActiveRun): boolean => run.historyBytes <= bytesMax && this.#isAsleep(run);
+    return [...byVersion]
+      .filter(([version]) => !suspected.has(version))
+      .flatMap(([, all]) => spread(all.filter(fits)).map((run) => ({ run, sleeping: all.length })))
+      .sort((one, other) => one.run.historyBytes - other.run.historyBytes);
+  }
+
+  /**
+   * Replays short histories together, because each may wait for a non-durable await before it counts as diverged. Long ones take turns,
+   * which bounds the memory.
+   */
+  async #checkAll(sample: readonly Candidate[], check: Set<ReplayedRun>): Promise<void> {
+    const bytesMax = (this.#options.settings.maxResidentBytes ?? Infinity) / 10;
+    let [batch, bytes] = [new Array<Promise<unknown>>(), 0];
+    for (const candidate of sample) {
+      const { run } = candidate;
+      bytes += run.historyBytes;
+      if (bytes > bytesMax) {
+        await Promise.all(batch);
+        [batch, bytes] = [[], run.historyBytes];
+      }
+      if (this.#check !== check) return;
+      const report = (verdict: Verdict, { blockedBy }: RunExecutor): void => {
+        if (verdict.outcome !== "same") this.#report(candidate, verdict, blockedBy !== null);
+      };
+      batch.push(this.#replay(run, { check }, report));
+    }
+    await Promise.all(batch);
+  }
+
+  /** Replays a run in memory and passes the verdict on. Returns null if the run has no definition here, or has woken meanwhile. */
+  async #replay<T>(
+    run: ActiveRun,
+    { check, ...overrides }: { check?: Set<ReplayedRun>; foreignAwaitMs?: number },
+    use: (verdict: Verdict, executor: RunExecutor) => T,
+  ): Promise<T | null> {
+    const { cachedRuns, slots, settings, scheduler, guard } = this.#options;
+    const { lastSeq } = run;
+    const isWanted = (): boolean =>
+      (check === undefined || check === this.#check) &&
+      slots.active(run) === run &&
+      run.lastSeq === lastSeq &&
+      this.#isAsleep(run);
+    const definition = cachedRuns.definitionOf({ run });
+    const events = definition && (await cachedRuns.readHistory(run, isWanted));
+    if (definition === undefined || !events) return null;
+    const quiet = { verifyDeterminism: "off", callGuard: undefined } as const;
+    const replayed = new ReplayedRun({
+      run,
+      definition,
+      settings: { ...settings, ...quiet, ...overrides },
+      scheduler,
+      guard,
+    });
+    check?.add(replayed);
+    try {
+      const verdict = await verdictOf(replayed, knownFromState(run, events), isGraph(definition));
+      await replayed.afterTurn();
+      return isWanted() ? use(verdict, replayed.executor) : null;
+    } finally {
+      check?.delete(replayed);
+      replayed.close();
+    }
+  }
+
+  #report({ run, sleeping }: Candidate, verdict: Verdict, isBlocked: boolean): void {
+    const { cachedRuns, slots, logger, settings } = this.#options;
+    const { workflowId, runNumber, workflowName, workflowVersion, lastSeq } = run;
+    const outcome = isBlocked ? "blocked" : "diverges";
+    const cause = `Would go another way: ${verdict.reason}`;
+    const [version, { divergedAt }] = [versionOf(run), verdict];
+    const isFirst = ![...this.#found.values()].some((found) => found.version === version);
+    const found = { workflowId, runNumber, version, lastSeq, sleeping };
+    this.#found.set(workflowId, { ...found, outcome, cause, divergedAt });
+    this.#versions.add(version);
+    if (isFirst) {
+      const reason = failureOf(verdict.reason, settings.redactErrors !== false).message;
+      logger.warn({ workflowName, workflowVersion, sleeping, workflowId, outcome, reason }, FOUND);
+    }
+    const slot = isBlocked ? slots.wake(run) : undefined;
+    if (slot !== undefined) cachedRuns.hydrateSoon(slot, "backlog");
+    this.#send();
+  }
+
+  /** Sends the report soon, so that findings which come together share a message, and then at an interval. */
+  #send(delayMs = 0): void {
+    const { housekeeping, sendSample } = this.#options;
+    if (this.#sendTimer !== null) housekeeping.clearTimeout(this.#sendTimer);
+    this.#sendTimer = housekeeping.setTimeout(() => {
+      sendSample({ term: this.#term, versions: [...this.#versions], runs: this.findings() });
+      this.#send(RESEND_MS);
+    }, delayMs);
+  }
+}
+
+/** Returns the sentence that tells an operator how far a finding may reach. */
+export function noteOn({ sleeping }: SampledRun): string {
+  const runs = sleeping === 1 ? "1 run sleeps" : `${sleeping.toLocaleString("en")} runs sleep`;
+  return `Found in a sample: ${runs} in this version, and \`raftwork replay\` checks them all`;
+}
+
+function versionOf({
+  workflowName,
+  workflowVersion,
+}: Pick<ActiveRun, "workflowName" | "workflowVersion">): string {
+  return `${workflowVersion} ${workflowName}`;
+}
+
+/** Returns up to `SAMPLE_RUNS` of the runs at even distances, including the first and the last. */
+function spread(runs: readonly ActiveRun[]): ActiveRun[] {
+  const distance = Math.max(1, (runs.length - 1) / (SAMPLE_RUNS - 1));
+  const picks = Array.from({ length: SAMPLE_RUNS }, (_, nth) => runs[Math.round(nth * distance)]);
+  return picks.filter((run) => run !== undefined);
+}
