@@ -380,14 +380,13 @@ export class WaitTimeoutError extends RaftworkError {
   }
 }
 
-/** A list, a count or the plan of a fork examined runs for longer than `callTimeout`. */
+/** A list or a count examined runs for longer than `callTimeout`. */
 export class ReadTimeoutError extends RaftworkError {
   readonly code = "ERR_READ_TIMEOUT";
   readonly retryable = true;
 
-  constructor({ timeoutMs, isFork }: { timeoutMs: number; isFork?: boolean }) {
-    const advice = isFork ? "nothing was forked, so" : "narrow the filter, or";
-    super(`Still reading runs after ${timeoutMs} ms; ${advice} raise callTimeout`);
+  constructor({ timeoutMs }: { timeoutMs: number }) {
+    super(`Still reading runs after ${timeoutMs} ms; narrow the filter, or raise callTimeout`);
   }
 }
 

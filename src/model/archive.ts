@@ -32,8 +32,8 @@ export interface Archive {
   readonly source: PartSource;
   /** Returns the packed events of a part. Waits while the database is unavailable. @throws {HistoryMissingError} */
   read(part: PartRef): Promise<Uint8Array>;
-  /** Returns the error for a call that has timed out while a read waits; null if none does. */
-  lateError(): Error | null;
+  /** Returns the error for a call that has timed out while it read the history of a run; null if no read of that history waits. */
+  lateError(run: RunName): Error | null;
   /** On the leader, brings a history back into the state for a while, for a command that reads it. It may fail, but never rejects. */
   recall(run: RunName): Promise<void>;
 }

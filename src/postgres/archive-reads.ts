@@ -1,7 +1,7 @@
 /** ArchiveReads combines the reads of archived histories into few statements, and repeats those while the database is unavailable. */
 import { RuntimeClosedError } from "../errors/index.ts";
 import { checkPart, inReads, type PartRef, type PartSource } from "../model/archive.ts";
-import { runKey } from "../model/state/state-keys.ts";
+import { type RunName, runKey } from "../model/state/state-keys.ts";
 import { Job, type JobDependencies } from "./job.ts";
 
 interface Read extends PartRef {
@@ -47,8 +47,11 @@ export class ArchiveReads {
     return events;
   }
 
-  get isWaiting(): boolean {
-    return this.#waiting.size > 0;
+  /** True while a read of a run's history waits. */
+  isWaiting({ workflowId, runNumber }: RunName): boolean {
+    for (const { run } of this.#waiting.values())
+      if (run.workflowId === workflowId && run.runNumber === runNumber) return true;
+    return false;
   }
 
   /** Rejects the reads that wait. Idempotent. */

@@ -121,8 +121,8 @@ export class Archiver implements Archive {
     return this.#reads.read(part);
   }
 
-  lateError(): Error | null {
-    if (!this.#reads.isWaiting) return null;
+  lateError(run: RunName): Error | null {
+    if (!this.#reads.isWaiting(run)) return null;
     const { database = "" } = this.#parts.log;
     const reason =
       "the archive did not return a history within callTimeout. Look for a session that locks the table archived_history";

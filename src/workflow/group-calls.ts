@@ -9,6 +9,7 @@ import type {
   RunTarget,
   WorkflowService,
 } from "../api/service.ts";
+import { ReadTimeoutError } from "../errors/index.ts";
 import type { Machine } from "../machine/machine.ts";
 import type { CallContext } from "./calls/call-context.ts";
 import { type Deletion, deleteRuns, dismissRun } from "./calls/delete-calls.ts";
@@ -76,9 +77,17 @@ export function groupCalls(
     describeQueue: describeQueue.bind(null, context),
     workflowOf: workflowOf.bind(null, context),
     list: (query, bounds) =>
-      context.read(bounds, (reader, isOver) => reader.list(query, isOver), { isSearch: true }),
+      context.read(
+        bounds,
+        (reader, isOver) => reader.list(query, isOver),
+        () => new ReadTimeoutError(bounds),
+      ),
     count: (query, bounds) =>
-      context.read(bounds, (reader, isOver) => reader.count(query, isOver), { isSearch: true }),
+      context.read(
+        bounds,
+        (reader, isOver) => reader.count(query, isOver),
+        () => new ReadTimeoutError(bounds),
+      ),
     countNeedsLook: (bounds) => context.read(bounds, (reader) => reader.countNeedsLook()),
     readMachine: (bounds, read) => context.read(bounds, () => read(parts.applyLoop.machine)),
     now: () => parts.log.machineTimeNow(),

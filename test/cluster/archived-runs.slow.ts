@@ -12,10 +12,12 @@ import { streamBackup } from "../../src/runtime/backup.ts";
 import { eventsOf } from "../scenarios/modes.ts";
 import { MemoryArchive, observeGroups } from "../support/memory-archive.ts";
 import { IS_FULL, range, some } from "../support/suite.ts";
-import { type ClusterOptions, openCluster } from "./open.ts";
+import { type ClusterOptions, openCluster, pause } from "./open.ts";
 
 const CHILDREN = IS_FULL ? 1000 : 48;
 const MISSING = { code: "ERR_HISTORY_MISSING" };
+const UNAVAILABLE = { code: "ERR_DATABASE_UNAVAILABLE" };
+const POST = { method: "POST", headers: { "content-type": "application/json" }, body: "{}" };
 const RESUME: ForkOptions = { children: "resume" };
 
 function defineShop() {
@@ -83,12 +85,22 @@ async function open(options: Partial<ClusterOptions> = {}) {
       auth: { authenticate: () => ({ name: "ada", role: "admin" }) },
     });
     onTestFinished(() => server.close());
-    return async (path: string) => {
-      const response = await at.wait(server.fetch(new Request(`http://localhost/api/v1${path}`)));
+    return async (path: string, init?: RequestInit) => {
+      const request = new Request(`http://localhost/api/v1${path}`, init);
+      const response = await at.wait(server.fetch(request));
       return { status: response.status, body: JSON.parse(await response.text()) };
     };
   };
-  return { at, archive, shop, runtime, start, moved, family, damage, dashboard };
+  /** Makes each scan of the state on the called node take that long, as on a slow disk. */
+  const slowDown = (scanMs: number) => {
+    const { overlay } = at.core(at.living.at(-1) ?? "").group.reader.state;
+    const scan = overlay.scan.bind(overlay);
+    overlay.scan = async function* (...range) {
+      await pause(scanMs);
+      yield* scan(...range);
+    };
+  };
+  return { at, archive, shop, runtime, start, moved, family, damage, dashboard, slowDown };
 }
 
 const ONE = { nodes: ["n1"] };
@@ -305,4 +317,83 @@ test("during an outage, an archived result is reported as unavailable, and not a
   await expect(at.wait(run.waitForCompletion({ timeout: "5s" }))).rejects.toThrow("has ended");
   const get = await dashboard();
   expect((await get("/runs/patient/result")).status).toBe(503);
+});
+
+describe("a call that times out names the archive only if it waits for it", () => {
+  test("and not if it is slow while another call does", async () => {
+    const { at, archive, runtime, start, family, slowDown } = await open(ONE);
+    const [ended, running] = [await family(1), await start("account")];
+    archive.roundTripMs = 3_600_000;
+    slowDown(5000);
+    const soon = { callTimeout: "1s" } as const;
+    const outcomes = Promise.allSettled([
+      ended.describe(soon),
+      ended.queryWith(soon, "state"),
+      running.describe(soon),
+      running.history(soon)[Symbol.asyncIterator]().next(),
+      runtime.listRuns({}, soon),
+    ]);
+    const others = ["ERR_NO_QUORUM", "ERR_NO_QUORUM", "ERR_READ_TIMEOUT"].map((code) => ({ code }));
+    expect(await at.wait(outcomes)).toMatchObject(
+      [UNAVAILABLE, UNAVAILABLE, ...others].map((reason) => ({ reason })),
+    );
+  });
+
+  test("and not if it waits for a quorum, even for the same run", async () => {
+    const { at, archive, family } = await open();
+    const run = await family(1);
+    archive.roundTripMs = 3_600_000;
+    await expect(at.wait(run.describe({ callTimeout: "1s" }))).rejects.toMatchObject(UNAVAILABLE);
+    for (const other of ["n1", "n2"]) at.network.cut(other, "n3");
+    await expect(at.wait(run.queryWith({ callTimeout: 50 }, "state"))).rejects.toMatchObject({
+      code: "ERR_NO_QUORUM",
+    });
+    at.network.healAll();
+  });
+});
+
+describe("the plan of a fork", () => {
+  test("may take longer than a read for a preview, and than callTimeout for the fork", async () => {
+    const { at, runtime, start, dashboard, slowDown } = await open(ONE);
+    const run = await start("account");
+    const post = await dashboard();
+    // The history has three pages.
+    for (const _ of range(6)) await at.wait(run.signal("deposit", "x".repeat(600_000)));
+    slowDown(6000);
+    const copy = { workflowId: "copy", from: 0 };
+    const body = JSON.stringify(copy);
+    expect.soft((await post("/runs/account/fork/preview", { ...POST, body })).status).toBe(200);
+    // The call has no time left to wait for the commit.
+    await at.wait(run.fork({ ...copy, callTimeout: "1s" })).catch((error) => {
+      expect.soft(error.code).toBe("ERR_OUTCOME_UNKNOWN");
+    });
+    await at.advance(100);
+    expect(await at.wait(runtime.countRuns())).toBe(2);
+  });
+
+  test("ends when the archive hangs, and nothing is started later", async () => {
+    const { at, archive, runtime, family, dashboard } = await open(ONE);
+    const run = await family(1);
+    const post = await dashboard();
+    archive.roundTripMs = 60_000;
+    await expect(at.wait(run.fork({ callTimeout: "1s" }))).rejects.toMatchObject(UNAVAILABLE);
+    for (const path of ["/runs/patient/fork/preview", "/runs/patient/rerun"])
+      expect((await post(path, POST)).body, path).toMatchObject(UNAVAILABLE);
+    await at.advance(300_000);
+    expect(await at.wait(runtime.countRuns())).toBe(2);
+  });
+
+  test("can be aborted while it waits for the fork of a child", async () => {
+    const { at, archive, runtime, family } = await open(ONE);
+    const run = await family(1);
+    archive.roundTripMs = 3_600_000;
+    const child = runtime.getRun("item-1").fork({ callTimeout: "1m" });
+    const stop = new AbortController();
+    const ends = [child, run.fork({ abortSignal: stop.signal })].map((fork) =>
+      fork.catch((error) => error),
+    );
+    await at.advance(100);
+    stop.abort();
+    expect(await at.wait(Promise.race(ends))).toMatchObject({ name: "AbortError" });
+  });
 });

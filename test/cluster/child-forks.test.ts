@@ -38,7 +38,8 @@ test.each([
   const same = { from: null, workflowId: null, workflowVersion: null, input: null };
   const request = { ...same, ...options, keepSignals: true, queued: false };
   const failed = reader.findRun(run.workflowId);
-  const preview = failed && (await cluster.wait(previewFork(failed, request, callContext.parts)));
+  const parts = callContext.historyParts({ timeoutMs: 10_000, abortSignal: undefined });
+  const preview = failed && (await cluster.wait(previewFork(failed, request, parts)));
   expect(preview).toMatchObject({ forChildren: row.forChildren });
   await cluster.wait((await cluster.wait(run.fork(options))).waitForCompletion());
   expect(seen).toEqual({ uses: 2, releases: row.releases });

@@ -193,9 +193,7 @@ class Preview {
     this.#visited.add(id);
     const run = reader.findRun(workflowId, runNumber);
     if (run === undefined) throw new WorkflowNotFoundError({ workflowId, runNumber });
-    const plan = await callContext.readHistories(node.bounds(), () =>
-      previewFork(run, request, callContext.parts),
-    );
+    const plan = await previewFork(run, request, callContext.historyParts(node.bounds()));
     const { repeated, openChildren, isHandled } = plan;
     if (isHandled && request.from !== 0) this.#counts.failureHandlers += 1;
     for (const key of repeated) this.#count(this.#repeated, run, key);

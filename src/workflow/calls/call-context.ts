@@ -5,7 +5,7 @@
 
 import type { StepQueueDescription } from "../../api/queue-handle.ts";
 import type { CallBounds, ReadBounds, WaitBounds } from "../../api/service.ts";
-import { NoQuorumError, ReadTimeoutError, RuntimeClosedError } from "../../errors/index.ts";
+import { NoQuorumError, RuntimeClosedError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { RequestName } from "../../machine/requests.ts";
 import { LEVELS } from "../../model/base/levels.ts";
@@ -32,6 +32,7 @@ import {
   callWithin,
 } from "./bounded-call.ts";
 import { type CallOfRun, checkCallResult } from "./call-answers.ts";
+import type { HistoryReader } from "./history-reader.ts";
 import type { LeaderLink } from "./leader-link.ts";
 import {
   type Accept,
@@ -89,6 +90,9 @@ export interface GroupParts {
   /** Returns the highest log index known here to be committed. @defaultValue the applied index */
   readonly commitIndex: (() => Promise<number>) | undefined;
 }
+
+/** The parts of a group, with the function by which one call reads pages of histories. */
+export type HistoryParts = GroupParts & Pick<RunReader, "events">;
 
 /** Proposes, reads and waits for the calls of one group on this node. */
 export class CallContext {
@@ -187,12 +191,12 @@ export class CallContext {
 
   /**
    * Reads with the consistency that the bounds request. `isOver` returns true once the caller has stopped waiting.
-   * A search can be slow by itself, so with `isSearch` a timeout during `read` is a ReadTimeoutError and does not blame the quorum.
+   * `late` returns the error for a timeout during `read`, if that need not blame the quorum.
    */
   async read<T>(
     bounds: ReadBounds,
     read: (reader: RunReader, isOver: () => boolean) => T | Promise<T>,
-    { isSearch = false }: { readonly isSearch?: boolean } = {},
+    late?: () => Error | null,
   ): Promise<T> {
     const { applyLoop, reader } = this.parts;
     let [isReading, isOver] = [false, false];
@@ -202,22 +206,29 @@ export class CallContext {
       return read(reader, () => isOver);
     };
     try {
-      return await this.bounded(bounds, work, () => {
-        if (!isReading) return null;
-        return this.#lateArchive() ?? (isSearch ? new ReadTimeoutError(bounds) : null);
-      });
+      return await this.bounded(bounds, work, () => (isReading && late ? late() : null));
     } finally {
       isOver = true;
     }
   }
 
-  /** Like `bounded`, for work that reads histories. If the archive is what keeps it waiting, the error at the timeout says so. */
-  readHistories<T>(bounds: CallBounds, work: () => Promise<T>, late?: () => Error): Promise<T> {
-    return this.bounded(bounds, work, () => this.#lateArchive() ?? late?.() ?? null);
+  /** Returns the parts for work that may read many histories. The bounds apply to each read of the archive, because only that can hang. */
+  historyParts(bounds: CallBounds): HistoryParts & Pick<HistoryReader, "fetchEvent"> {
+    const { reader } = this.parts;
+    const within = <T>(run: RunName, read: () => Promise<T>): Promise<T> =>
+      reader.history.stubOf(run) === undefined
+        ? read()
+        : this.bounded(bounds, read, () => this.lateArchive(run));
+    return {
+      ...this.parts,
+      events: (run, from) => within(run, () => reader.events(run, from)),
+      fetchEvent: (run, seq) => within(run, () => reader.history.fetchEvent(run, seq)),
+    };
   }
 
-  #lateArchive(): Error | null {
-    return this.parts.reader.history.archive?.lateError() ?? null;
+  /** Returns the error for a call that has timed out while it read a run; null unless the archive has yet to return that history. */
+  lateArchive(run: RunName): Error | null {
+    return this.parts.reader.history.archive?.lateError(run) ?? null;
   }
 
   /** Resolves when everything acknowledged before the call is applied here. @throws {NoQuorumError} */
@@ -255,6 +266,14 @@ export class CallContext {
       timedOut: () => new RuntimeClosedError(),
       ended: subscribe(call),
     }));
+  }
+
+  /** Waits without a timeout until other calls have ended, in whatever way. */
+  settled(calls: readonly Promise<unknown>[], abortSignal: AbortSignal | undefined): Promise<void> {
+    return this.until(abortSignal, (call) => {
+      void Promise.allSettled(calls).then(() => call.resolve());
+      return () => {};
+    });
   }
 
   /** Runs `work` within a call's bounds. At the timeout it rejects with a NoQuorumError, unless `late` returns another error. */

@@ -7,6 +7,7 @@ import type {
   RunTarget,
   SignalRequest,
 } from "../../api/service.ts";
+import type { RunView } from "../../machine/machine.ts";
 import type { CallCommand } from "../../model/commands/command.ts";
 import { signalRequestId } from "../execution/context/send-ids.ts";
 import { foundRun, isTargetWorkflow, liveLink } from "./call-answers.ts";
@@ -52,7 +53,11 @@ export function queryRun(
   request: QueryRequest,
   bounds: ReadBounds,
 ): Promise<Uint8Array> {
-  return context.readHistories(bounds, () => context.queries.query(target, request, bounds));
+  const { parts, queries } = context;
+  const find = (): RunView => foundRun(parts.applyLoop.machine, target);
+  // This node has caught up by then, if the caller has asked for that.
+  const query = () => queries.query(target, request, { ...bounds, isLocal: true });
+  return readRun(context, bounds, find, query);
 }
 
 /** Describes a run from this node's state, and adds why its steps wait, which only the leader knows. */
@@ -62,11 +67,25 @@ export async function describeRun(
   bounds: ReadBounds,
   visit?: EventVisitor,
 ): Promise<DescribedRun> {
-  const { applyLoop } = context.parts;
-  const run = await context.read(bounds, (reader) =>
-    reader.describe(foundRun(applyLoop.machine, liveLink(applyLoop.machine, target)), visit),
-  );
+  const { applyLoop, reader } = context.parts;
+  const find = (): RunView => foundRun(applyLoop.machine, liveLink(applyLoop.machine, target));
+  const run = await readRun(context, bounds, find, (found) => reader.describe(found, visit));
   return { ...run, pendingOperations: await context.queries.withWaits(run, bounds) };
+}
+
+/** Finds a run and reads it. If the archive has not returned its history by the timeout, the error says so. */
+function readRun<T>(
+  context: CallContext,
+  bounds: ReadBounds,
+  find: () => RunView,
+  read: (run: RunView) => Promise<T>,
+): Promise<T> {
+  let run: RunView | null = null;
+  return context.read(
+    bounds,
+    () => read((run = find())),
+    () => run && context.lateArchive(run),
+  );
 }
 
 /** Returns the workflow of a run without catching up; undefined if this node does not know the run. */

@@ -14,7 +14,6 @@ import {
   HistoryLimitError,
   InvalidArgumentError,
   PayloadTooLargeError,
-  ReadTimeoutError,
   WorkflowAlreadyStartedError,
   WorkflowNotFoundError,
 } from "../../errors/index.ts";
@@ -44,7 +43,7 @@ import { invariant } from "../../util/assert.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { ApplyLoop } from "../apply/apply-loop.ts";
 import { foundRun } from "../calls/call-answers.ts";
-import type { CallContext, GroupParts } from "../calls/call-context.ts";
+import type { CallContext, GroupParts, HistoryParts } from "../calls/call-context.ts";
 import { controlRun } from "../calls/run-calls.ts";
 import { startsImmediately } from "../execution/function-execution.ts";
 import { activeTracing } from "../execution/tracing.ts";
@@ -96,7 +95,7 @@ export async function forkRun(
   bounds: CallBounds,
   forks: Set<PendingFork>,
 ): Promise<RunName> {
-  const { parts } = context;
+  const parts = context.historyParts(bounds);
   const from = parts.scheduler.now();
   const request = withNamedFailure(asked);
   await context.caughtUp(bounds);
@@ -112,31 +111,21 @@ export async function forkRun(
   const above = ancestorsOf(run, parts).map(({ parent }) => parent.workflowId);
   // Forks of ancestors and descendants run in the order of their calls. A bulk repair forks children first, and a parent's plan must see
   // those forks to use their results. Calls through different nodes have no order: apply only refuses their stale plans.
-  const related = [...forks].filter(
-    (other) => above.includes(other.workflowId) || other.above.includes(run.workflowId),
-  );
-  const left = (): CallBounds => ({
-    ...bounds,
-    timeoutMs: bounds.timeoutMs - (parts.scheduler.now() - from),
-  });
-  let blockedAt: string | undefined;
-  const plan = async () => {
-    if (related.length > 0) await Promise.allSettled(related.map(({ done }) => done));
-    const { source, relatives, parentWorkflowId } = await checkedSource(target, request, parts);
-    // The history does not record a block, so remember it for the plan after the termination.
-    if (workflowId === source.workflowId) blockedAt ??= parts.reader.mismatchOf(source)?.key;
-    const choices = { ...request, workflowId, requestId, blockedAt };
-    const prepared = await prepareFork(source, choices, parts);
-    return { source, parentWorkflowId, prepared, command: { ...prepared.command, relatives } };
-  };
-  const late = (): Error => new ReadTimeoutError({ ...bounds, isFork: true });
+  const related = [...forks]
+    .filter((other) => above.includes(other.workflowId) || other.above.includes(run.workflowId))
+    .map(({ done }) => done);
   const fork = async (): Promise<RunName> => {
+    if (related.length > 0) await context.settled(related, bounds.abortSignal);
+    let blockedAt: string | undefined;
     for (;;) {
-      const { source, parentWorkflowId, prepared, command } = await context.readHistories(
-        left(),
-        plan,
-        late,
-      );
+      const { source, relatives, parentWorkflowId } = await checkedSource(target, request, parts);
+      // The history does not record a block, so remember it for the plan after the termination.
+      if (workflowId === source.workflowId) blockedAt ??= parts.reader.mismatchOf(source)?.key;
+      const choices = { ...request, workflowId, requestId, blockedAt };
+      const prepared = await prepareFork(source, choices, parts);
+      const command = { ...prepared.command, relatives };
+      // A plan that has used up the time is still proposed, though the call cannot wait for the outcome.
+      const left = { ...bounds, timeoutMs: bounds.timeoutMs - (parts.scheduler.now() - from) };
       const newest = parts.applyLoop.machine.findRun(workflowId);
       if (workflowId === source.workflowId && newest && asReplaced(newest, parts) !== newest) {
         // A blocked fork is terminated only once its replacement has a valid plan. Its end records which attempts were in flight, which the
@@ -144,11 +133,11 @@ export async function forkRun(
         const reason = "it was blocked, and the next fork replaces it";
         const call = { workflowId, runNumber: newest.runNumber, reason, isReplaced: true };
         // The caller's request id belongs to the fork, so the termination gets its own.
-        const own = { ...left(), requestId: undefined };
+        const own = { ...left, requestId: undefined };
         await controlRun(context, { type: "Terminate", ...call }, own);
         continue;
       }
-      const forked = await proposeFork(context, { ...prepared, command }, left());
+      const forked = await proposeFork(context, { ...prepared, command }, left);
       // Run number 0 means that a related run has changed since the plan. The call's timeout bounds these retries.
       if (forked.runNumber === 0) continue;
       logRepeats(prepared, parts.logger, parentWorkflowId);
@@ -161,7 +150,7 @@ export async function forkRun(
 }
 
 /** Returns the run to fork, with the runs on which its plan depends. Throws if one of them forbids the fork. */
-async function checkedSource(target: RunTarget, request: Request, parts: GroupParts) {
+async function checkedSource(target: RunTarget, request: Request, parts: HistoryParts) {
   const workflowId = request.workflowId ?? target.workflowId;
   const active = parts.applyLoop.machine.activeRun(workflowId);
   // The active run may be a blocked fork that this fork can replace. Only a replay on this node shows that.
@@ -239,7 +228,7 @@ export interface ForkRepeats
 export async function previewFork(
   run: RunView,
   asked: ForkRequest,
-  parts: GroupParts,
+  parts: ReturnType<CallContext["historyParts"]>,
 ): Promise<ForkRepeats> {
   // A running source may be a blocked fork, which can be replaced. Only a replay on this node shows that.
   if (run.status === "running") await parts.engine.runStatus.inspect(run);
@@ -250,19 +239,11 @@ export async function previewFork(
     throw new WorkflowAlreadyStartedError({ workflowId, status: "running" });
   else await checkCopy(run, request, parts);
   checkHandled(run, request, parts);
-  const requestId = parts.ids.id16();
-  const { events, plan, command } = await prepareFork(
-    run,
-    { ...request, workflowId, requestId },
-    parts,
-  );
-  const start = (await parts.reader.history.fetchEvent(run, 0))?.command;
-  const { onFailure } = start?.type === "RunStart" ? start : {};
-  const isHandled =
-    run.status !== "running" &&
-    onFailure !== undefined &&
-    !isNoHandler(onFailure) &&
-    startsHandler(run.status, (await parts.reader.history.fetchEnd(run)).command);
+  const choices = { ...request, workflowId, requestId: parts.ids.id16() };
+  const { events, plan, command, start } = await prepareFork(run, choices, parts);
+  const hasHandler = start.onFailure !== undefined && !isNoHandler(start.onFailure);
+  const end = hasHandler ? await parts.fetchEvent(run, run.historyLength - 1) : undefined;
+  const isHandled = end !== undefined && startsHandler(run.status, end.command);
   const taken = [...events.slice(0, plan.place), ...plan.kept];
   const ended = new Set(taken.filter(({ type }) => type === "Checkpoint").map(({ key }) => key));
   const repeated = repeatedKeys(events, plan);
@@ -282,8 +263,10 @@ export async function previewFork(
 export async function childFork(
   workflowId: string,
   afterFailure: ForkRequest["afterFailure"],
-  parts: GroupParts,
+  group: GroupParts,
 ): Promise<RunFork | null> {
+  // No caller waits for this fork, so its reads have no bounds.
+  const parts = { ...group, events: group.reader.events.bind(group.reader) };
   const run = foundRun(parts.applyLoop.machine, { workflowId, runNumber: null });
   if (run.status === "running" || run.status === "completed") return null;
   const same = { from: null, workflowId, workflowVersion: null, input: null, afterFailure };
@@ -314,10 +297,8 @@ function answeredUpdates(
 }
 
 /** A fork before it is encoded for a command level. */
-interface PreparedFork {
+interface PreparedFork extends Pick<PlannedFork, "start" | "events" | "plan"> {
   readonly command: RunFork;
-  readonly events: readonly EventSummary[];
-  readonly plan: ForkPlan;
   /**
    * True if the fork would be wrong without its inheritance, for example by repeating a step. While a member is too old for inheritances,
    * such a fork is refused; any other is sent without.
@@ -343,9 +324,9 @@ interface PlannedFork {
 async function readSource(
   found: RunView,
   { workflowId, cancelled }: PlannedFork["request"],
-  parts: GroupParts,
+  parts: HistoryParts,
 ): Promise<Pick<PlannedFork, "run" | "start" | "events"> & Pick<RunView, "status">> {
-  const { start, events: read } = await readSourceHistory(found, parts.reader);
+  const { start, events: read } = await readSourceHistory(found, parts);
   const last = read.at(-1);
   // In a history of an earlier release, only the workflow id tells this error from another run's that the function has thrown.
   const error = last?.isFull && last.failure && errorOf(last.failure);
@@ -371,7 +352,7 @@ async function readSource(
 async function prepareFork(
   found: RunView,
   asked: PlannedFork["request"],
-  parts: GroupParts,
+  parts: HistoryParts,
 ): Promise<PreparedFork> {
   const { run, start, status, events } = await readSource(found, asked, parts);
   const isSuccessor = asked.workflowId === run.workflowId;
@@ -431,7 +412,8 @@ async function prepareFork(
     request.children === "resume" ||
     repaired.size > 0 ||
     start.forkedFrom?.inherited !== undefined;
-  return { command, events, plan, needsInheritance, isFresh: plan.place === 1 && !keepsOutcomes };
+  const isFresh = plan.place === 1 && !keepsOutcomes;
+  return { command, start, events, plan, needsInheritance, isFresh };
 }
 
 /** Refuses to retry a compensation of a run that has continued as new. Any other `from` is a deliberate rewind. */

@@ -270,7 +270,10 @@ type SourceHistory = { readonly start: RunStart; readonly events: readonly Event
 const downloaded = new WeakMap<RunView, SourceHistory>();
 
 /** Reads the run's start and a summary of each event. */
-export async function readSourceHistory(run: RunView, reader: RunReader): Promise<SourceHistory> {
+export async function readSourceHistory(
+  run: RunView,
+  reader: Pick<RunReader, "events">,
+): Promise<SourceHistory> {
   const known = downloaded.get(run);
   if (known !== undefined) return known;
   const { workflowId, runNumber, historyLength } = run;

@@ -18,7 +18,7 @@ import type { ForkOrigin, ParentRef } from "../../model/commands/command.ts";
 import { decodeParent, parentKey } from "../../model/commands/run-links.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import { readValue } from "../../model/state/state-rows.ts";
-import type { GroupParts } from "../calls/call-context.ts";
+import type { GroupParts, HistoryParts } from "../calls/call-context.ts";
 import { HISTORIES_AT_ONCE } from "../calls/history-reader.ts";
 import type { RunReader } from "../calls/run-reader.ts";
 import { type EventSummary, isEffect, isUnknown, readSourceHistory } from "./fork-events.ts";
@@ -46,7 +46,7 @@ const ANCESTORS_MAX = 16;
 export async function relativesOf(
   run: RunView,
   { from, workflowId, children }: ForkRequest,
-  parts: GroupParts,
+  parts: HistoryParts,
 ): Promise<RunName[]> {
   if (from !== null) return [];
   const newest = new Map<string, number>();
@@ -59,7 +59,7 @@ export async function relativesOf(
     for (const { parent } of ancestorsOf(run, parts))
       if (parent.status !== "continuedAsNew") note(parent.workflowId);
   }
-  const events = children === "resume" ? [] : (await readSourceHistory(run, parts.reader)).events;
+  const events = children === "resume" ? [] : (await readSourceHistory(run, parts)).events;
   for (const { childEnd: end, outcome } of events)
     if (end !== null && "workflowId" in end && outcome !== "completed") note(end.workflowId);
   return Array.from(newest, ([id, runNumber]) => ({ workflowId: id, runNumber }));
@@ -69,7 +69,7 @@ export async function relativesOf(
 export async function checkSuccessor(
   run: RunView,
   { from, children }: ForkRequest,
-  parts: GroupParts,
+  parts: HistoryParts,
 ): Promise<void> {
   const { workflowId, status } = asReplaced(run, parts);
   if (status === "running") throw new WorkflowAlreadyStartedError({ workflowId, status });
@@ -83,17 +83,17 @@ export async function checkSuccessor(
  * A fork that starts a failed child over drops the child's events. If it ends before the new start, its own fork has no child to resume.
  * @throws {ForkRefusedError} when `fork` is such a run and has had no effect, so that the run with the child can be forked instead.
  */
-async function checkDroppedChildren(fork: RunView, parts: GroupParts): Promise<void> {
+async function checkDroppedChildren(fork: RunView, parts: HistoryParts): Promise<void> {
   const { applyLoop, reader } = parts;
   const { workflowId } = fork;
   const from = reader.history.linksOf(fork).forkedFrom;
   // Only a fork without `from`, under the same id and with the same input, inherits the keys of the root scope.
   if (from?.inherited?.keyOwners[0]?.path !== "" || from.inherited.resumesChildren) return;
   const source = applyLoop.machine.findRun(workflowId, from.runNumber);
-  if (source === undefined || (await hadEffect(fork, reader))) return;
-  const { events } = await readSourceHistory(fork, reader);
+  if (source === undefined || (await hadEffect(fork, parts))) return;
+  const { events } = await readSourceHistory(fork, parts);
   const kept = new Set(events.filter(({ type }) => type === "Sent").map(({ key }) => key));
-  const dropped = (await readSourceHistory(source, reader)).events.filter(
+  const dropped = (await readSourceHistory(source, parts)).events.filter(
     (one) => !kept.has(one.key) && childOf(one, parts) !== undefined,
   );
   const harmless = await withoutEffect(dropped, parts);
@@ -122,13 +122,13 @@ export function ancestorsOf(
 }
 
 /** @throws {ForkRefusedError} when the fork of an ancestor starts a new child in place of `run`, so that both would do the same work. */
-async function checkForksAbove(run: RunView, parts: GroupParts): Promise<void> {
+async function checkForksAbove(run: RunView, parts: HistoryParts): Promise<void> {
   let child = run;
   for (const { parent, key } of ancestorsOf(run, parts)) {
     for (let to = parent.forkedTo; to?.workflowId === parent.workflowId; ) {
       const fork = parts.applyLoop.machine.findRun(to.workflowId, to.runNumber);
       const isKept = fork !== undefined && !hasRestarted(fork, child, parts);
-      if (!isKept || !(await takesOver(fork, key, parts.reader))) {
+      if (!isKept || !(await takesOver(fork, key, parts))) {
         const unclear = `run ${to.runNumber} of ${JSON.stringify(to.workflowId)} does its work again, in a new child, so this one can be dismissed`;
         throw new ForkRefusedError({ workflowId: run.workflowId, index: 0, unclear });
       }
@@ -147,15 +147,15 @@ function hasRestarted(fork: RunView, child: RunView, parts: GroupParts): boolean
 }
 
 /** True if a fork has copied or kept the start of child `key`, and so uses the existing child instead of starting a new one. */
-async function takesOver(fork: RunView, key: string, reader: RunReader): Promise<boolean> {
-  const { events } = await readSourceHistory(fork, reader);
+async function takesOver(fork: RunView, key: string, parts: HistoryParts): Promise<boolean> {
+  const { events } = await readSourceHistory(fork, parts);
   const runId = events.find((event) => event.type === "Sent" && event.key === key)?.runId;
   return runId !== undefined && Buffer.compare(runId, fork.runId) !== 0;
 }
 
 /** @throws {ForkRefusedError} when a later run, such as a fork of `run` or of its source, may have done the work of the new fork. */
-export async function checkOtherForks(run: RunView, parts: GroupParts): Promise<void> {
-  const { applyLoop, reader } = parts;
+export async function checkOtherForks(run: RunView, parts: HistoryParts): Promise<void> {
+  const { applyLoop } = parts;
   const { workflowId } = run;
   const isLater = (to: RunName | undefined): to is RunName =>
     to?.workflowId === workflowId && to.runNumber > run.runNumber;
@@ -164,14 +164,14 @@ export async function checkOtherForks(run: RunView, parts: GroupParts): Promise<
   for (let source: RunView | undefined = run; source !== undefined; ) {
     for (let to = source.forkedTo; isLater(to); ) {
       const fork = applyLoop.machine.findRun(workflowId, to.runNumber);
-      if (fork === undefined || (await hadEffect(asReplaced(fork, parts), reader))) {
+      if (fork === undefined || (await hadEffect(asReplaced(fork, parts), parts))) {
         const unclear = `run ${to.runNumber} has resumed it`;
         throw new ForkRefusedError({ workflowId, index: 0, unclear });
       }
       forks.add(to.runNumber);
       to = fork.forkedTo;
     }
-    const from: ForkOrigin | undefined = (await readSourceHistory(source, reader)).start.forkedFrom;
+    const from: ForkOrigin | undefined = (await readSourceHistory(source, parts)).start.forkedFrom;
     const found: RunView | undefined =
       from && applyLoop.machine.findRun(workflowId, from.runNumber);
     source = from && found && Buffer.compare(found.runId, from.runId) === 0 ? found : undefined;
@@ -186,7 +186,7 @@ export async function checkOtherForks(run: RunView, parts: GroupParts): Promise<
 export async function checkCopy(
   run: RunView,
   { from }: ForkRequest,
-  parts: GroupParts,
+  parts: HistoryParts,
 ): Promise<void> {
   const isResumed = run.forkedTo?.workflowId === run.workflowId;
   if (from === null && hasFreedIds(run) && !isResumed) await checkResent(run, new Set(), parts);
@@ -198,10 +198,11 @@ export async function checkCopy(
 async function checkResent(
   run: RunView,
   forks: ReadonlySet<number>,
-  { applyLoop, reader }: GroupParts,
+  parts: HistoryParts,
 ): Promise<void> {
+  const { applyLoop } = parts;
   const { workflowId } = run;
-  for (const { seq: index, signalId, updateId } of (await readSourceHistory(run, reader)).events) {
+  for (const { seq: index, signalId, updateId } of (await readSourceHistory(run, parts)).events) {
     const [type, requestId] = updateId
       ? (["Update", updateId] as const)
       : (["Signal", signalId] as const);
@@ -214,9 +215,9 @@ async function checkResent(
 }
 
 /** False only for a fork that has ended before any step or call of its own can have taken effect. */
-async function hadEffect(fork: RunView, reader: RunReader): Promise<boolean> {
+async function hadEffect(fork: RunView, parts: HistoryParts): Promise<boolean> {
   if (!["failed", "terminated", "cancelled"].includes(fork.status)) return true;
-  const { events } = await readSourceHistory(fork, reader);
+  const { events } = await readSourceHistory(fork, parts);
   // A cancellation cuts steps off without a record.
   if (fork.status === "cancelled" && !isCancelledInQueue(events)) return true;
   const own = events.filter(({ runId }) => runId && Buffer.compare(runId, fork.runId) === 0);
@@ -239,7 +240,7 @@ function isCancelledInQueue(events: readonly EventSummary[]): boolean {
 export async function childrenThatRepeat(
   { events, repaired }: ForkSource,
   plan: ForkPlan,
-  parts: GroupParts,
+  parts: HistoryParts,
 ): Promise<string[]> {
   const ends = new Map(
     events.filter(({ type }) => type === "ChildEnded").map((end) => [end.key, end]),
@@ -277,12 +278,12 @@ function childOf({ childEnd: end }: EventSummary, { applyLoop }: GroupParts): Ru
 }
 
 /** Returns the keys of the children that have had only one run, in which no call has succeeded or gone unanswered. */
-async function withoutEffect(ends: EventSummary[], parts: GroupParts): Promise<Set<string>> {
+async function withoutEffect(ends: EventSummary[], parts: HistoryParts): Promise<Set<string>> {
   const keys = new Set<string>();
   await eachConcurrently(ends.values(), HISTORIES_AT_ONCE, async (end) => {
     const child = childOf(end, parts);
     if (child?.runNumber !== 1 || (child.startedSteps?.length ?? 0) > 0) return;
-    const { events } = await readSourceHistory(child, parts.reader);
+    const { events } = await readSourceHistory(child, parts);
     if (!events.some((event) => isEffect(event) || event.isUnanswered)) keys.add(end.key);
   });
   return keys;
