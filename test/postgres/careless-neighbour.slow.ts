@@ -3,8 +3,9 @@
 import { Client } from "pg";
 import { expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
-import { defineWorkflow } from "../../src/index.ts";
+import { defineWorkflow, type WorkflowRuntime } from "../../src/index.ts";
 import { migrationSql } from "../../src/postgres/migration.ts";
+import { insideOf } from "../../src/runtime/workflow-runtime.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { PostgresServer } from "../support/postgres.ts";
 import { fullTest, range, testSeed } from "../support/suite.ts";
@@ -18,6 +19,8 @@ const [WRITERS, IDS] = [3, 8];
 const POLL = { ...EVENTUALLY, interval: 50 };
 /** A writer waits while the table has more rows than this. */
 const BACKLOG_ROWS = 2000;
+const CANCEL_WAITS = `select pg_cancel_backend(pid) from pg_stat_activity join pg_locks using (pid)
+  where application_name = 'raftwork' and relation = 'S.inbox'::regclass and not granted`;
 
 type Deployment = ReturnType<typeof deploymentAt>;
 
@@ -30,20 +33,29 @@ const list = defineWorkflow(
   },
 );
 
-/** Makes some calls together. The table `written` has their payloads, in the same transaction. One in five has an invalid call. */
+/**
+ * Makes some calls together. The table `written` has their payloads, in the same transaction. One in five has an invalid call. A start
+ * follows each cancel, so that the id has a run for later signals.
+ */
 async function writeOnce(tx: Client, { jobs }: Deployment, writer: number, random: SeededRandom) {
   const isBulk = random.below(25) === 0;
-  const ids = range(1 + random.below(4)).map(() => `id-${writer}-${1 + random.below(IDS)}`);
+  const planned = range(1 + random.below(4)).flatMap(() => {
+    const workflow_id = `id-${writer}-${1 + random.below(IDS)}`;
+    const kinds =
+      random.below(10) === 0 ? ["cancel", "start"] : [["start", "signal"][random.below(2)]];
+    return kinds.map((kind) => ({ workflow_id, kind }));
+  });
   await tx.query("begin");
   const { rows } = await tx.query(
-    "insert into written (workflow_id) select unnest($1::text[]) returning *",
-    [ids],
+    `insert into written (workflow_id, kind)
+      select workflow_id, kind from json_populate_recordset(null::written, $1) returning *`,
+    [JSON.stringify(planned)],
   );
-  const calls = rows.map(({ workflow_id: workflowId, id: payload }) => () => {
+  const calls = rows.map(({ workflow_id: workflowId, kind, id: payload }) => () => {
+    if (kind === "cancel") return jobs.cancel(tx, workflowId, { reason: `cancel ${payload}` });
+    if (kind === "signal") return jobs.signal(tx, workflowId, "item", payload);
     const options = { workflowId, ifClosed: "startNew", signal: { name: "item", payload } };
-    return random.below(2) === 0
-      ? jobs.startWorkflow(tx, list, null, options)
-      : jobs.signal(tx, workflowId, "item", payload);
+    return jobs.startWorkflow(tx, list, null, options);
   });
   if (isBulk) {
     await tx.query("insert into written (workflow_id) values ('bulk')");
@@ -82,8 +94,8 @@ async function write(url: string, deployment: Deployment, writer: number, stop: 
   }
 }
 
-/** Returns the things that the neighbour does. Each ends when the cluster has shown that it copes, or has reported why it waits. */
-function mischiefOf(deployment: Deployment, random: SeededRandom) {
+/** Returns the things that the neighbour does in a round. Each ends when the cluster has shown that it copes, or has reported why it waits. */
+function mischiefOf(deployment: Deployment, random: SeededRandom, round: number) {
   const { jobs, pool, schema, sql, begin, warnings } = deployment;
   const expectRowToPass = async () => {
     const { workflowId } = await jobs.startWorkflow(pool, echo);
@@ -106,16 +118,25 @@ function mischiefOf(deployment: Deployment, random: SeededRandom) {
       const rows = `${change()} ${schema}.inbox where id in (select id from ${schema}.inbox order by id limit $1 for update skip locked)`;
       const lock = async () => (await session.query(rows, [1 + random.below(20)])).rowCount;
       await expect.poll(lock, EVENTUALLY).toBeGreaterThan(0);
-      await expect.poll(() => warnings("has locked a row"), POLL).not.toEqual([]);
+      const { rows: own } = await session.query("select txid_current()::text as transaction");
+      const named = () => warnings("has locked a row").map(({ fields }) => fields.transaction);
+      await expect.poll(named, POLL).toContain(own[0].transaction);
       await expectRowToPass();
     }),
-    "locks the inbox": during("lock table S.inbox", async () => {
-      const reasons = () =>
-        warnings("a statement failed").map(({ fields }) => `${fields.job} ${fields.reason}`);
-      await expect
-        .poll(reasons, POLL)
-        .toContainEqual(expect.stringMatching(/^inbox .*locks the tables/));
-    }),
+    "locks the inbox": async () => {
+      // A job warns again only after it has succeeded.
+      await expectRowToPass();
+      const { length } = warnings("a statement failed");
+      // The lock times out after 5 s, so only the first round waits for that.
+      const reason = round === 1 ? /^inbox .*locks the tables/ : /^inbox .*due to user request/;
+      const reasons = async () => {
+        if (round > 1) await sql(CANCEL_WAITS);
+        const own = warnings("a statement failed").slice(length);
+        return own.map(({ fields }) => `${fields.job} ${fields.reason}`);
+      };
+      const warned = () => expect.poll(reasons, POLL).toContainEqual(expect.stringMatching(reason));
+      await during("lock table S.inbox", warned)();
+    },
     "locks the archive": during("lock table S.archived_history", expectRowToPass),
     "repeats the migration": during(migrationSql(schema, undefined), expectRowToPass),
     vacuums: () => sql(`vacuum (analyze, full ${random.below(2)}) S.inbox`),
@@ -135,14 +156,29 @@ async function serverOfTest(): Promise<PostgresServer> {
   return server;
 }
 
+/** Returns the payloads of the signals and the reasons of the cancels, for each run of a workflow id. */
+async function receivedBy(node: WorkflowRuntime, id: string): Promise<unknown[][]> {
+  const runs = [];
+  for (const runNumber of range((await node.getRun(id).describe()).runNumber)) {
+    runs.push([]);
+    for await (const { type, value } of node.getRun(id, { runNumber }).history())
+      if (type === "Signal" || type === "Cancel") runs.at(-1).push(value);
+  }
+  return runs;
+}
+
 async function survive(server: PostgresServer, url = server.url()): Promise<void> {
   const deployment = deploymentAt(server.url());
   const { open, sql, expectLeft } = deployment;
-  await sql("create table written (id serial, workflow_id text)");
+  await sql("create table written (id serial, workflow_id text, kind text)");
   const options = { log: { url, archive: true }, callTimeout: "2m" };
-  const nodes = [await open([echo, list, mail], options), await open([echo, list, mail], options)];
   const stopped = [];
-  for (const node of nodes) node.events.on("fatal", ({ error }) => stopped.push(error));
+  const openNode = async () => {
+    const node = await open([echo, list, mail], options);
+    node.events.on("fatal", ({ error }) => stopped.push(error));
+    return node;
+  };
+  const nodes = [await openNode(), await openNode()];
   const ids = range(WRITERS).flatMap((writer) => range(IDS).map((at) => `id-${writer}-${at}`));
   await nodes[0].startWorkflows(
     list,
@@ -153,12 +189,20 @@ async function survive(server: PostgresServer, url = server.url()): Promise<void
   const writerUrl = `${url}?application_name=writer`;
   const writers = range(WRITERS).map((writer) => write(writerUrl, deployment, writer, stop.signal));
   const random = new SeededRandom(seed);
-  const mischief = Object.values(mischiefOf(deployment, random));
   const written = async () => (await sql("select count(*)::int from written")).rows[0].count;
   try {
-    for (const left = range(ROUNDS).flatMap(() => mischief); left.length > 0; ) {
-      await expect.poll(written, POLL).toBeGreaterThan((await written()) + 40);
-      await left.splice(random.below(left.length), 1)[0]();
+    for (const round of range(ROUNDS)) {
+      // A leader warns of locked rows once a minute, so each round has another one.
+      if (round > 1) {
+        const at = nodes.findIndex((node) => insideOf(node).core.group.leads);
+        await nodes.at(at).close();
+        nodes.splice(at, 1);
+        nodes.push(await openNode());
+      }
+      for (const left = Object.values(mischiefOf(deployment, random, round)); left.length > 0; ) {
+        await expect.poll(written, POLL).toBeGreaterThan((await written()) + 40);
+        await left.splice(random.below(left.length), 1)[0]();
+      }
     }
   } finally {
     stop.abort();
@@ -167,11 +211,13 @@ async function survive(server: PostgresServer, url = server.url()): Promise<void
   await expectLeft();
 
   for (const id of ids) {
-    const received = [];
-    for await (const { type, value } of nodes[1].getRun(id).history())
-      if (type === "Signal") received.push(value);
-    const { rows } = await sql("select id from written where workflow_id = $1 order by id", [id]);
-    expect(received, id).toEqual(rows.map((row) => row.id));
+    const { rows } = await sql("select * from written where workflow_id = $1 order by id", [id]);
+    const runs = [[]];
+    for (const row of rows) {
+      runs.at(-1).push(row.kind === "cancel" ? `cancel ${row.id}` : row.id);
+      if (row.kind === "cancel") runs.push([]);
+    }
+    expect(await receivedBy(nodes[1], id), id).toEqual(runs);
   }
   const bulks = (await sql("select from written where workflow_id = 'bulk'")).rowCount;
   expect(await nodes[1].countRuns({ workflowName: "mail" })).toBe(bulks * BULK.length);
