@@ -11,6 +11,8 @@
  * Rows with the same *order key*, usually the workflow id, are delivered one after the other. A row whose predecessor is not settled yet
  * is put back to wait, so that a slow, blocked or locked workflow id holds up no other. There is no cursor, because a lower id can commit
  * later, and no notification, because PostgreSQL commits transactions that notify one at a time.
+ *
+ * A cancel keeps its place too. So that it can end a run whose history is full, the earlier rows that do not fit are refused.
  */
 import type { InboxRow } from "../api/inbox.ts";
 import {
@@ -40,6 +42,7 @@ import {
   ALONE_AFTER,
   asciiJson,
   BATCH_ROWS,
+  CANCEL_MARK,
   type InboxTable,
   type LockedRow,
   type Poll,
@@ -260,7 +263,7 @@ class TermDrain {
     const { table, group, scheduler } = this.#parts;
     if (!(await this.#isUsable())) return false;
     const isFirst = this.needsFirstCheck && this.isCurrent;
-    if (isFirst) await table.wakeDelayed();
+    if (isFirst) this.#noteLocked(await table.wakeDelayed());
     const from = scheduler.now();
     const { takenAt, readyMs, hasWaiting } = await table.overview();
     this.takenAt = takenAt ?? Infinity;
@@ -273,7 +276,7 @@ class TermDrain {
     if (this.#isDue("search")) {
       this.#bulks.reset();
       await table.advanceSequence();
-      if (hasWaiting) await table.wakeFirsts();
+      if (hasWaiting) this.#noteLocked(await table.wakeFirsts());
     }
     const now = group.machineTimeNow();
     const late = isFirst || (readyMs ?? 0) > BACKLOG_MS ? await table.signals() : [];
@@ -354,13 +357,17 @@ class TermDrain {
     const busy = new Set<unknown>(this.#taken.values());
     const byKey = this.#byOrderKey(rows);
     if (byKey.size === 0) return;
-    const waiting = await this.#parts.table.firstWaiting([...byKey.keys()]);
+    const firsts = await this.#parts.table.firstWaiting([...byKey.keys()]);
+    const waiting = new Map(firsts.map(({ key, id }) => [key, id]));
+    const cancels = new Map(firsts.map(({ key, cancelId }) => [key, cancelId]));
     for (const { key, id } of locked)
       if (key !== null) waiting.set(key, Math.min(id, waiting.get(key) ?? id));
     for (const [key, deliveries] of byKey) {
       for (const { row } of deliveries) this.#taken.set(row, key);
       const beforeId = busy.has(key) ? 0 : (waiting.get(key) ?? Infinity);
-      this.#deliver(key, deliveries, beforeId).catch(this.#parts.onFatal);
+      const cancel = deliveries.findLast(({ call }) => call.type === "cancel");
+      const cancelId = Math.max(cancels.get(key) ?? 0, cancel?.row.id ?? 0);
+      this.#deliver(key, deliveries, { beforeId, cancelId }).catch(this.#parts.onFatal);
     }
   }
 
@@ -401,15 +408,20 @@ class TermDrain {
     );
   }
 
-  /** Delivers the rows of one order key until one has to wait. Those after `beforeId` wait for an earlier row. */
-  async #deliver(key: string, deliveries: readonly Delivery[], beforeId: number): Promise<void> {
+  /** Delivers the rows of one order key until one has to wait. Those after `beforeId` wait for an earlier row; `cancelId` is the last cancel. */
+  async #deliver(
+    key: string,
+    deliveries: readonly Delivery[],
+    { beforeId, cancelId }: { beforeId: number; cancelId: number },
+  ): Promise<void> {
     let [isBlocked, isRefused] = [false, false];
     for (const { row, call } of deliveries) {
       // The next leader may accept a refused row. It would deliver it after this one, unless the refusal is in the table.
       if (isRefused) isBlocked = !(await this.#maybeRecordRefusals());
       isRefused = false;
       if (isBlocked || row.id > beforeId) {
-        this.#failed(row, call, () => ({ key }));
+        const needs = call.type === "cancel" ? CANCEL_MARK + key : undefined;
+        this.#failed(row, call, () => ({ key, needs }));
         continue;
       }
       try {
@@ -420,7 +432,7 @@ class TermDrain {
         await makeCall(row, call, this.#parts);
         this.#outcomes.push({ row, setback: null });
       } catch (error) {
-        const setback = () => this.#setbackOf({ row, call }, key, error);
+        const setback = () => this.#setbackOf({ row, call }, key, error, row.id < cancelId);
         const found = this.#failed(row, call, setback);
         isBlocked = found?.key !== undefined;
         isRefused = found !== null && !isBlocked;
@@ -449,8 +461,15 @@ class TermDrain {
   }
 
   /** Decides whether a row waits after an error, and for what. */
-  #setbackOf({ row, call }: Delivery, key: string, error: unknown): Setback {
+  #setbackOf(
+    { row, call }: Delivery,
+    key: string,
+    error: unknown,
+    isBeforeCancel: boolean,
+  ): Setback {
     const { code, retryable } = Object(error) as RaftworkError;
+    if (code === "ERR_HISTORY_LIMIT" && isBeforeCancel)
+      return this.#reported(row, this.#described(error), {});
     // A signal is retried by time instead, because its run may end without the workflow coming back.
     if (code === "ERR_WORKFLOW_NOT_REGISTERED" && call.type === "start") {
       const { version } = call.options;

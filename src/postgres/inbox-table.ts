@@ -102,7 +102,11 @@ const TAKE = `with ahead as (select id, term from raftwork.inbox
     select id, workflow_id, case when workflow_id is null and body::text ~ '"(workflowId|debounce)"' then body end,
       bytes, tries, interruptions, request_id, created_at, xmax::text from ${LOCKED}) batch on true`;
 const OF_KEY = "from raftwork.inbox where order_key = key order by id + 0";
-const FIRST_WAITING = `select key, id::float8 from unnest($1::text[]) key, lateral (select id ${OF_KEY} limit 1) first`;
+/** A cancel that waits for its turn has this and its order key in `needs`, so that the index finds it among any number of signals. */
+export const CANCEL_MARK = "cancel ";
+const FIRST_WAITING = `select key, id::float8,
+    coalesce((select id from raftwork.inbox where needs = '${CANCEL_MARK}' || key order by id + 0 desc limit 1), 0)::float8 as "cancelId"
+  from unnest($1::text[]) key, lateral (select id ${OF_KEY} limit 1) first`;
 
 /** Returns the start of a statement that changes those of the rows `due` that meet a condition and are not locked. */
 function changing(due: string, condition: string, change: string): string {
@@ -128,22 +132,35 @@ const PUT_BACK = `${changing(
 /** The start of a statement that gives rows to the leader again. */
 export const MAKE_READY =
   "update raftwork.inbox set status = 'ready', needs = null, retry_at = null";
-const WAKE = `${changing(
+
+/** Returns a statement that makes those of the rows `due` ready that meet a condition. It returns the locked ones, beside `columns`. */
+function waking(due: string, condition: string, columns: string): string {
+  return `${changing(due, condition, MAKE_READY)}
+  select ${columns}, locked.* from ${POLL} left join (select ${LOCK} from ${LOCKED} and ${condition}) locked on true`;
+}
+
+const WAKE = waking(
   `((select id from raftwork.inbox where retry_at <= now() order by retry_at limit (select $3::integer))
     union all select id from unnest($1::text[]) key,
       lateral (select id from raftwork.inbox where needs = key order by id + 0 limit (select $3::integer)) deployed
     limit (select $3::integer))
   union all select id from unnest($2::text[]) key, lateral (select id ${OF_KEY} limit ${NEXT_ROWS}) next where (select error is null ${OF_KEY} limit 1)`,
   "status = 'waiting'",
-  MAKE_READY,
-)} select found, "readMs", locked.* from ${POLL} left join (select ${LOCK} from ${LOCKED} and status = 'waiting') locked on true`;
-const WAKE_DELAYED = `${MAKE_READY} where id = any(array(select id from raftwork.inbox where retry_at is not null
-  order by retry_at limit (select ${WINDOW_ROWS}) for update skip locked)) returning true`;
-const WAKE_FIRSTS = `with page as (select order_key, id, error is null as is_free from raftwork.inbox
-    where order_key > (select $1::text) order by order_key, id + 0 limit (select ${WINDOW_ROWS})),
-  woken as (${MAKE_READY} where status = 'waiting'
-    and ${unlocked("select min(id) from page group by order_key having min(id) = min(id) filter (where is_free)")})
-  select max(order_key) as "lastKey" from page having count(*) = ${WINDOW_ROWS}`;
+  `found, "readMs"`,
+);
+const WAKE_DELAYED = waking(
+  `select id from raftwork.inbox where retry_at is not null order by retry_at limit (select ${WINDOW_ROWS})`,
+  "(retry_at is not null) is true",
+  "found",
+);
+/** Reads a page of order keys. The id is null for a key whose first row has an error. */
+const WAKE_FIRSTS = waking(
+  `select case when min(id) = min(id) filter (where is_free) then min(id) end, order_key, count(*) as rows
+    from (select order_key, id, error is null as is_free from raftwork.inbox
+      where order_key > (select $1::text) order by order_key, id + 0 limit (select ${WINDOW_ROWS})) page group by order_key`,
+  "status = 'waiting'",
+  `(select max(order_key) from due having sum(rows) = ${WINDOW_ROWS}) as "lastKey"`,
+);
 const OVERVIEW = `select min(taken_at)::float8 as "takenAt", ${OLDEST_MS} as "readyMs",
     (select min(order_key) is not null from raftwork.inbox) as "hasWaiting" from raftwork.inbox where ${READY_IN_WINDOW}`;
 /** A long body is not read. A workflow id is left out if one of its rows waits after an error, which a timer may have to end. */
@@ -177,7 +194,7 @@ export interface Setback {
   readonly key?: string | undefined;
   /** Without it, the row waits for an earlier one. */
   readonly error?: string | undefined;
-  /** The workflow that no member has. Without it, a waiting row with an error is retried after a delay. */
+  /** The workflow that no member has, or the mark of a cancel. Without it, a waiting row with an error is retried after a delay. */
   readonly needs?: string | undefined;
 }
 
@@ -204,6 +221,13 @@ export type Window = readonly [afterId: number, throughId: number];
 /** The rows of one workflow id that may be signals or cancels. */
 interface Signals extends Pick<TakenRow, "workflowId" | "ageMs"> {
   readonly lastId: number;
+}
+
+interface FirstWaiting {
+  readonly key: string;
+  readonly id: number;
+  /** The id of the last cancel that waits under that key; 0 if none does. */
+  readonly cancelId: number;
 }
 
 interface TakeRequest {
@@ -324,9 +348,13 @@ export class InboxTable {
     return signals;
   }
 
-  /** Ends all delays between tries. */
-  async wakeDelayed(): Promise<void> {
-    while ((await this.query(WAKE_DELAYED)).length === WINDOW_ROWS);
+  /** Ends all delays between tries. Returns the locked rows, which keep theirs. */
+  async wakeDelayed(): Promise<LockedRow[]> {
+    for (;;) {
+      const answer = await this.query<Polled<LockedRow>>(WAKE_DELAYED);
+      const locked = answer.filter(({ id }) => id !== null);
+      if (answer[0]?.found !== WINDOW_ROWS || locked.length === WINDOW_ROWS) return locked;
+    }
   }
 
   /** Marks the first ready rows as taken, and returns them. Returns none if the term is over. */
@@ -346,10 +374,9 @@ export class InboxTable {
     return { rows, locked, readMs, hasMore: found >= limit || found > all.length };
   }
 
-  /** Returns, for each order key that has one, the id of the first row that was put back and has not been taken again. */
-  async firstWaiting(keys: readonly string[]): Promise<Map<string, number>> {
-    const rows = await this.query<{ key: string; id: number }>(FIRST_WAITING, [keys]);
-    return new Map(rows.map(({ key, id }) => [key, id]));
+  /** Returns, for each order key that has one, the first row that was put back and has not been taken again. */
+  firstWaiting(keys: readonly string[]): Promise<FirstWaiting[]> {
+    return this.query<FirstWaiting>(FIRST_WAITING, [keys]);
   }
 
   /** Deletes the rows without a setback. Puts back the others with a new request id, unless they have been taken again. */
@@ -380,12 +407,17 @@ export class InboxTable {
     return { locked, readMs, hasMore: found >= limit && found > locked.length };
   }
 
-  /** Makes rows ready that wait for an earlier row that is gone. Reads all waiting rows. */
-  async wakeFirsts(): Promise<void> {
-    for (let key: string | undefined = ""; key !== undefined; ) {
-      const pages: { lastKey: string }[] = await this.query(WAKE_FIRSTS, [key]);
-      key = pages[0]?.lastKey;
+  /** Makes rows ready that wait for an earlier row that is gone, and returns those that are locked. Reads all waiting rows. */
+  async wakeFirsts(): Promise<LockedRow[]> {
+    const locked: LockedRow[] = [];
+    for (let key: string | null = ""; key !== null; ) {
+      const answer: (LockedRow & { lastKey: string | null })[] = await this.query(WAKE_FIRSTS, [
+        key,
+      ]);
+      locked.push(...answer.filter(({ id }) => id !== null));
+      key = answer[0]?.lastKey ?? null;
     }
+    return locked;
   }
 
   /** Divides a range of ids into windows that one statement can read. Yields at least one. */

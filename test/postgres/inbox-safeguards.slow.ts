@@ -287,6 +287,81 @@ describe("a row waits, and keeps its place", () => {
   });
 });
 
+describe("a cancel behind rows that wait", () => {
+  const [FULL, REFUSED] = ["a waiting ERR_HISTORY_LIMIT", "a refused ERR_HISTORY_LIMIT"];
+  const CANCEL = { cancel: {} };
+  const statusOf = async (world: InboxWorld, runNumber = 1) => {
+    await world.run(200);
+    return (await world.call((node) => node.getRun("a", { runNumber }).describe())).status;
+  };
+
+  async function withFullRun(): Promise<InboxWorld> {
+    const world = await InboxWorld.open({ historyEventsMax: 100 });
+    await world.call(async (node) => {
+      const run = await node.startWorkflow(list, null, { workflowId: "a" });
+      await run.pause();
+      await Promise.allSettled(range(100).map(() => run.signal("item")));
+    });
+    return world;
+  }
+
+  test.each(["with them", "later", "before the leader dies"])(
+    "for a full history has them refused and ends the run, if it is inserted %s",
+    async (when) => {
+      const world = await withFullRun();
+      await world.insert("a", BODIES.signal("lost"));
+      await world.insert("a", BODIES.signalWithStart("lost"));
+      if (when !== "with them") {
+        await world.untilLeft(FULL, "a waiting");
+        await world.nodes.query(
+          "update raftwork.inbox set retry_at = retry_at + interval '1 hour'",
+        );
+      }
+      await world.insert("a", CANCEL);
+      if (when !== "with them") await world.untilLeft(FULL, "a waiting", "a waiting");
+      if (when === "before the leader dies") await world.replaceLeader("n2");
+      else
+        await world.nodes.query(
+          "update raftwork.inbox set retry_at = now() where retry_at > now()",
+        );
+      await world.untilLeft(REFUSED, REFUSED);
+      expect(await statusOf(world)).toBe("cancelled");
+      await world.write("a", ["signalWithStart"]);
+      await world.expectDelivered(REFUSED, REFUSED);
+    },
+  );
+
+  test("for a full history passes more of them than stop waiting at a time", async () => {
+    const world = await withFullRun();
+    for (const _ of range(120)) await world.insert("a", BODIES.signal("lost"));
+    await world.untilLeft(FULL, ...range(119).map(() => "a waiting"));
+    await world.insert("a", CANCEL);
+    await world.untilLeft(...range(120).map(() => REFUSED));
+    expect(await statusOf(world)).toBe("cancelled");
+  });
+
+  test("stays behind its start, and behind the signals that the run accepts", async () => {
+    const world = await withFullRun();
+    await world.insert("a", BODIES.signal("lost"));
+    await world.write("a", ["start", "signal"], "late");
+    await world.insert("a", CANCEL);
+    await world.untilLeft(REFUSED, NO_CODE, "a waiting", "a waiting");
+    expect(await statusOf(world)).toBe("running");
+    world.nodes.node("n1").registerWorkflow(late);
+    await world.expectDelivered(REFUSED);
+    expect(await statusOf(world, 2)).toBe("cancelled");
+  });
+
+  test("does not concern the rows of another id", async () => {
+    const world = await withFullRun();
+    await world.write("a", ["signal"]);
+    await world.write("b", ["start"], "late");
+    await world.insert("b", CANCEL);
+    await world.run(2000);
+    await world.untilLeft(FULL, "b waiting ERR_WORKFLOW_NOT_REGISTERED", "b waiting");
+  });
+});
+
 describe("the run that a later row has started gets no signal", () => {
   test("that a dead leader has refused", async () => {
     const world = await InboxWorld.open();

@@ -216,6 +216,7 @@ test.each([
     1,
     rows.map((row, at) => ({ row, setback: at < 500 ? null : { error: "{}" } })),
   );
+  expect(await table.firstWaiting(["7"])).toMatchObject([{ key: "7", cancelId: 0 }]);
   await table.wake(["none"], ["7"]);
   expect(await admin.counts()).toMatchObject({ waiting: { rows: 99_501 } });
   const refused = await admin.list({ status: "refused" }, { afterId: 50, limit: 10 });
@@ -269,6 +270,24 @@ describe("a locked row holds back only its own workflow id", () => {
     await expectLeft("a waiting undefined");
     await (await operator).query("commit");
     await expectLeft(...left);
+  });
+
+  test.each([
+    { cause: "a row that is gone", error: null, delay: null },
+    { cause: "its next try", error: { code: "ERR_OVERLOADED", message: "" }, delay: "1 hour" },
+  ])("and a new leader names the transaction if it waits for $cause", async ({ error, delay }) => {
+    const { open, jobs, pool, begin, sql, warnings, expectLeft } = await migrated();
+    for (const workflowId of ["a", "b"]) await jobs.startWorkflow(pool, echo, 1, { workflowId });
+    await sql(
+      `update S.inbox set status = 'waiting', order_key = to_json(workflow_id), error = $1,
+        retry_at = now() + $2::interval`,
+      [error, delay],
+    );
+    const operator = await begin("select from S.inbox where id = 1 for update");
+    const { rows } = await operator.query("select txid_current()::text as transaction");
+    await open([echo]);
+    await expectLeft(`a waiting ${error?.code}`);
+    expect(warnings(LOCKED)).toMatchObject([{ fields: { id: 1, ...rows[0] } }]);
   });
 
   test("if more rows are locked than a batch has, also for an operator's commands", async () => {

@@ -160,6 +160,12 @@ export const INBOX_MUTANTS: readonly Mutant[] = [
     replacement: "if (false)",
     test: named("by the late %s of a former leader with a stricter schema"),
   }),
+  mutant("inbox: waiting cancel ignored", "a cancel never ends a run whose history is full", {
+    file: DRAIN,
+    original: "cancels.get(key) ?? 0",
+    replacement: "0",
+    test: named("for a full history passes more of them than stop waiting at a time"),
+  }),
   mutant("inbox: timers first", "an order that was paid during an outage times out", {
     file: DRAIN,
     original: "isFirst || (readyMs ?? 0) > BACKLOG_MS",
@@ -181,7 +187,7 @@ export const INBOX_MUTANTS: readonly Mutant[] = [
   mutant("inbox: first rows not woken", "a row waits for one that is gone", {
     file: DRAIN,
     original: "await table.wakeFirsts()",
-    replacement: "void 0",
+    replacement: "[]",
     test: named("if the leader dies after deleting its predecessor"),
   }),
   mutant("inbox: deleted by its id", "a row that reuses the id is lost", {
