@@ -38,6 +38,7 @@ import type { Awaited } from "../attempt/awaited-runs.ts";
 import { type ExecutorOwner, RunExecutor } from "../execution/executor.ts";
 import type { Operation } from "../execution/operation.ts";
 import type { RegisteredWorkflow } from "../execution/registry.ts";
+import { shrinkError } from "../execution/run-inspector.ts";
 import { evictedStepsOf } from "../leader/backlog.ts";
 import type { Dispatcher } from "../leader/dispatcher.ts";
 import { hasStepOnWorker } from "../leader/inherited-steps.ts";
@@ -480,6 +481,7 @@ export class CachedRuns {
       slot.dropExecutor();
       slot.progress.becomeDropped(null);
       slot.releaseRunId();
+      shrinkError(blockedBy);
       slot.blockedBy = blockedBy;
       return;
     }

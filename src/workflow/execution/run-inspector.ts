@@ -114,10 +114,7 @@ export class RunInspector {
       lastCall: this.lastCall,
       thrown: thrown && { ...thrown, ...describeThrown(thrown.error) },
     });
-    AgentSupport.withTools(this.#executor, error, "was changed or removed");
-    // The frames are all the engine's. They would keep the executor in memory, and triple the size of a blocked run.
-    error.stack = `${error.name}: ${error.message}`;
-    return error;
+    return AgentSupport.withTools(this.#executor, error, "was changed or removed");
   }
 
   /** Builds the error for a function that awaits something that cannot be replayed. */
@@ -239,6 +236,23 @@ export function describeThrown(error: unknown): { text: string; location: string
     .split("\n")
     .filter((line) => !/node:|node_modules|<anonymous>\)?$/.test(line));
   return { text: `${name}: ${message}`, location: describeCallSite({ stack: frames.join("\n") }) };
+}
+
+/** The stack that `shrinkError` has seen last. */
+let sharedStack = "";
+
+/**
+ * Makes the error of an evicted run small, because a bad deployment can block every run. Frames that have not been formatted keep the
+ * executor in memory. Those of a divergence are all the engine's, and are dropped. Equal stacks of the user's code share one string.
+ */
+export function shrinkError(error: Error): void {
+  const isDivergence = error instanceof NonDeterminismError;
+  if (isDivergence) error.stack = `${error.name}: ${error.message}`;
+  const thrown = isDivergence ? error.cause : error;
+  if (!(thrown instanceof Error)) return;
+  const stack = textOf(thrown);
+  if (stack !== sharedStack) sharedStack = stack;
+  else if (stack !== "") Reflect.set(thrown, "stack", sharedStack);
 }
 
 /** Returns file, line and column of each frame. Source maps may change the paths of this folder's files too. */
