@@ -328,10 +328,11 @@ export interface WorkflowRun<
    * Immediately retries steps that are parked or waiting for a retry, including those that paused the run (`whenExhausted`), and a graph's dead letters.
    * They get fresh attempts, with the same idempotency keys. With `step`, a name or a key, it retries only that step. If the run is blocked
    * on this node, replays it from its history. After a WorkflowStuckError, only this and `terminate` unblock the run. Does nothing for
-   * other runs, or for a run paused with `pause`.
+   * other runs, or for a run paused with `pause`. A step that `whenUnstorable` has parked has had its effect, so only `step` retries it.
    * With `children`, retries only the dead letters that ask for it: `"resume"` uses the results of earlier children, `"restart"` repeats them.
    * @throws {InvalidArgumentError} for `children` if no dead letter asks for it, or together with `step`.
-   * @throws {StepNotParkedError} if `step` is neither parked nor waiting for a retry, or if the run is paused and has a parked step.
+   * @throws {StepNotParkedError} if `step` is neither parked nor waiting for a retry, if the run is paused and has a parked step, or if
+   * there is nothing to retry but steps that have had their effect.
    * @throws {ForkMismatchError} if the run is a blocked fork, and the replay blocks it again.
    * @throws {WorkflowNotFoundError} if the run does not exist.
    *

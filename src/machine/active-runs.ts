@@ -605,7 +605,11 @@ export function loadedOperation({ key: rowKey, value }: StateRow): LoadedOperati
     (uncounted ?? isInDoubt) !== undefined;
   const known = { startedAttempt, interruptions, hasHeartbeat, replicaId, uncounted, isInDoubt };
   const progress = rest.parking
-    ? { ...known, isParked: true as const }
+    ? {
+        ...known,
+        isParked: true as const,
+        ...(rest.parking.hasEffect && { hasEffect: true as const }),
+      }
     : hasProgress
       ? known
       : null;

@@ -252,7 +252,8 @@ export function failAttempt(
   const progress = betweenAttempts(lastHeartbeat !== null, uncounted, isInDoubt);
   const details = { failure, lastHeartbeat, parking: parking && { ...parking, call } };
   if (parking !== undefined) {
-    const parked = { ...NO_PROGRESS, ...progress, isParked: true } as const;
+    const effect = parking.hasEffect && ({ hasEffect: true } as const);
+    const parked = { ...NO_PROGRESS, ...progress, isParked: true, ...effect } as const;
     putOperation(run, { key, deadline: null, attempt, progress: parked }, { details, changes });
     return APPLIED;
   }

@@ -1,13 +1,14 @@
 /**
- * A *parked* step has run out of attempts and waits for an operator. The leader decides that, and proposes a StepAttemptFailed with
- * `parking`; the function only sees a pending step. The step keeps its row, without a deadline, so its run can be suspended. An operator
- * retries it with a Resume that names its key (pauses.ts), or completes or fails it with a StepSettled. Parking needs command level 6.
+ * A *parked* step has run out of attempts, or has returned a result that cannot be stored, and waits for an operator. The leader decides
+ * that, and proposes a StepAttemptFailed with `parking`; the function only sees a pending step. The step keeps its row, without a deadline,
+ * so its run can be suspended. An operator retries it with a Resume that names its key (pauses.ts), or completes or fails it with a
+ * StepSettled. Parking needs command level 6.
  *
  * So that no side effect goes unnoticed, a run lists in `leftParked` what it has given up, and then needs attention (owed.ts):
  * - a step that is still parked when the run ends;
  * - a step that was parked with an unknown outcome (it may have taken effect) and never got a result;
  * - in a saga whose steps park, a step that fails with an unknown outcome;
- * - a step with a compensation whose result could not be stored;
+ * - a step with a compensation or with `whenUnstorable: "park"` whose result could not be stored;
  * - an open saga and its steps with a recorded start, if the run is *cut off*: it is terminated, times out or fills its history. No
  *   compensation runs then.
  *

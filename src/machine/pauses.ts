@@ -28,7 +28,7 @@ export function pause(run: MachineRun, entry: Entry<Pause>, changes: BatchChange
 
 /**
  * Applies a Resume, which ends a pause. With `onlySteps` it is an operator's retry instead: steps between attempts (or just `stepKey`)
- * become due at once, and a pause ends only if a step caused it.
+ * become due at once, and a pause ends only if a step caused it. A parked step that has had its effect is retried only by its `stepKey`.
  */
 export function resume(run: MachineRun, entry: Entry<Resume>, changes: BatchChanges): CallOutcome {
   const { onlySteps, stepKey } = entry.command;
@@ -45,12 +45,16 @@ export function resume(run: MachineRun, entry: Entry<Resume>, changes: BatchChan
  */
 export function canRetryNow(run: ActiveRun): boolean {
   if (run.pauseSeq !== null) return run.is("exhausted");
-  for (const operation of run.pendingOperations()) if (isBetweenAttempts(operation)) return true;
+  for (const operation of run.pendingOperations()) if (isRetriedWithAll(operation)) return true;
   return false;
 }
 
 function isBetweenAttempts({ attempt, deadline, progress }: PendingOperation): boolean {
   return attempt > 0 && (deadline !== null || progress?.isParked === true);
+}
+
+function isRetriedWithAll(operation: PendingOperation): boolean {
+  return isBetweenAttempts(operation) && operation.progress?.hasEffect !== true;
 }
 
 function retryStep(
@@ -86,7 +90,7 @@ function applyResume(run: MachineRun, entry: Entry<Resume>, changes: BatchChange
   putRunRecord(run, changes);
   for (const operation of run.pendingOperations()) {
     // A parked step waits for an operator's decision about that step, so only a retry (`onlySteps`) makes it due. A plain resume does not.
-    const isRetried = entry.command.onlySteps === true && isBetweenAttempts(operation);
+    const isRetried = entry.command.onlySteps === true && isRetriedWithAll(operation);
     const deadline = isRetried
       ? changes.machineTime
       : deadlineAfterResume(operation, pausedMs, changes);

@@ -432,6 +432,16 @@ export function isGivenUp({ code, cause }: Failure): boolean {
   return code === "ERR_STEP_INTERRUPTED" && cause?.code === "ERR_RUNTIME_CLOSED";
 }
 
+/** True for the error of a value that cannot be stored, or is too large. */
+export function isUnstorable({ code }: { readonly code?: unknown }): boolean {
+  return code === "ERR_UNSERIALIZABLE_VALUE" || code === "ERR_PAYLOAD_TOO_LARGE";
+}
+
+/** True for the error of a transaction that was rolled back because its result could not be stored. It has had no effect. */
+export function isRolledBack(failure: Failure): boolean {
+  return isUnstorable(failure) && readFields(failure.fields)["isRolledBack"] === true;
+}
+
 const UNANSWERED_CODE =
   /^(?:ERR_(?:STEP_TIMEOUT|HEARTBEAT_TIMEOUT|STEP_INTERRUPTED|UNSERIALIZABLE_VALUE|PAYLOAD_TOO_LARGE|OUTCOME_UNKNOWN|CANCELED|ABORTED)|ECONNRESET|ECONNABORTED|EPIPE|E(?:SOCKET)?TIMEDOUT|UND_ERR_(?:SOCKET|HEADERS_TIMEOUT|BODY_TIMEOUT))$/;
 const UNANSWERED_CLASS =
@@ -450,6 +460,7 @@ const REFUSAL_STATUS = /^4(?!08|99)\d\d$/;
 export function isUnanswered(failure: Failure): boolean {
   let [soundsUnanswered, isRefused] = [false, false];
   for (let one: Failure | null = failure; one !== null; one = one.cause) {
+    if (isRolledBack(one)) return false;
     const names = [one.name, ...notesOf(one.fields)];
     if (UNANSWERED_CODE.test(one.code) || names.some((name) => UNANSWERED_CLASS.test(name)))
       return true;

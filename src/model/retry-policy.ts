@@ -27,6 +27,12 @@ export interface RetryPolicy {
    * the same number of attempts again. @defaultValue "fail"
    */
   whenExhausted?: "fail" | "park" | "pause" | undefined;
+  /**
+   * What happens when the step returns a value that cannot be stored or is too large. `fail`: the step fails. `park`: it is parked at once,
+   * so that an operator can complete it; it has had its effect, so only a retry that asks for that repeats it.
+   * @defaultValue "fail", but `whenExhausted` applies to a transaction, and its "park" to a step with a compensation
+   */
+  whenUnstorable?: "fail" | "park" | undefined;
   /** Error classes or names. An error is not retried if it or one of its causes matches one. */
   nonRetryableErrors?:
     | ReadonlyArray<string | (abstract new (...args: never[]) => Error)>
@@ -45,6 +51,8 @@ export interface ResolvedRetryPolicy {
   readonly maximumDurationMs: number | null;
   readonly jitter: "none" | "full" | "equal";
   readonly whenExhausted: "fail" | "park" | "pause";
+  /** Null if it is not set. */
+  readonly whenUnstorable: "fail" | "park" | null;
   readonly nonRetryableErrors: ReadonlyArray<string | (abstract new (...args: never[]) => Error)>;
   readonly shouldRetry: ((error: Error, attempt: number) => boolean) | null;
 }
@@ -111,6 +119,7 @@ const KEYS: ReadonlySet<string> = new Set([
   "maximumDuration",
   "jitter",
   "whenExhausted",
+  "whenUnstorable",
   "nonRetryableErrors",
   "shouldRetry",
 ]);
@@ -150,6 +159,7 @@ export function resolveRetryPolicy(
         : parseTimeLeft(checked.maximumDuration, `${field}.maximumDuration`),
     jitter: checkJitter(checked.jitter ?? "equal", `${field}.jitter`),
     whenExhausted: checkOnExhausted(checked.whenExhausted ?? "fail", `${field}.whenExhausted`),
+    whenUnstorable: checkWhenUnstorable(checked.whenUnstorable ?? null, `${field}.whenUnstorable`),
     nonRetryableErrors: checkErrorKinds(
       checked.nonRetryableErrors ?? [],
       `${field}.nonRetryableErrors`,
@@ -289,6 +299,11 @@ function checkOnExhausted(value: unknown, field: string): ResolvedRetryPolicy["w
     expected: '"fail", "park" or "pause"',
     found: shown(value),
   });
+}
+
+function checkWhenUnstorable(value: unknown, field: string): "fail" | "park" | null {
+  if (value === null || value === "fail" || value === "park") return value;
+  throw new InvalidArgumentError({ field, expected: '"fail" or "park"', found: shown(value) });
 }
 
 function checkErrorKinds(

@@ -15,7 +15,9 @@ import {
   DatabaseMismatchError,
   DatabaseUnavailableError,
   InvalidArgumentError,
+  RaftworkError,
 } from "../errors/index.ts";
+import { isUnstorable } from "../model/failure.ts";
 import { decodePayload, encodeChecked } from "../model/values/payload-codec.ts";
 import type { NodeCore, StepClient } from "../runtime/node-core.ts";
 import { caught, OnceWarnings } from "../util/logger.ts";
@@ -209,7 +211,7 @@ async function commitOnce(client: PgClient, table: string, call: Call): Promise<
     await sql(client, "rollback");
     return decodePayload(Buffer.from(hex, "hex"), "result");
   }
-  const result = encodeChecked(await callFunction(client, call), { field: "result", limitBytes });
+  const result = encodeResult(await callFunction(client, call), limitBytes);
   const [left] = await sql(client, `select ${SETTINGS}`).catch((error: Error) => {
     if (codeOf(error.cause) !== "25P02") throw error;
     refuse("a failed statement", "rethrown or undone by a savepoint", "neither", call.failure);
@@ -229,6 +231,17 @@ async function commitOnce(client: PgClient, table: string, call: Call): Promise<
   call.committing?.();
   await sql(client, "commit");
   return result.value;
+}
+
+/** Encodes a transaction's result. The error for one that cannot be stored says that nothing is committed, also in a field for `isRolledBack`. */
+function encodeResult(value: unknown, limitBytes: number): ReturnType<typeof encodeChecked> {
+  try {
+    return encodeChecked(value, { field: "result", limitBytes });
+  } catch (error) {
+    if (!(error instanceof RaftworkError && isUnstorable(error))) throw error;
+    const message = `The transaction was rolled back; change what it returns. ${error.message}`;
+    throw Object.assign(error, { message, isRolledBack: true });
+  }
 }
 
 /** Returns the result of a transaction whose commit has no answer. Throws `error` if it was rolled back, or if that cannot be read. */

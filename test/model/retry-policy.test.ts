@@ -40,6 +40,7 @@ describe("resolveRetryPolicy", () => {
       jitter: "equal",
       nonRetryableErrors: [],
       whenExhausted: "fail",
+      whenUnstorable: null,
       shouldRetry: null,
     };
     expect(resolveRetryPolicy(undefined, "retry")).toEqual(expected);

@@ -878,3 +878,52 @@ test(`${kills} processes that are killed leave one row for each step (SEED=${see
   expect(returned.toSorted((one, other) => one - other)).toEqual(rows.map(({ id }) => id));
   expect(lines.filter((line) => line === "found").length).toBeGreaterThanOrEqual(kills);
 }, 1_200_000);
+
+describe("a transaction whose result cannot be stored", () => {
+  let calls = 0;
+  let isFixed = false;
+  const markPaid = (retry: StepOptions["retry"]) => {
+    [calls, isFixed] = [0, false];
+    const fn = db.transaction(async (tx): Promise<unknown> => {
+      calls += 1;
+      await save(tx);
+      return isFixed ? "paid" : new Response("paid");
+    });
+    return defineWorkflow({ name: "invoice", version: 1 }, async (ctx) =>
+      ctx.step("mark", fn, { retry }),
+    );
+  };
+
+  test.each([{}, { whenExhausted: "park", whenUnstorable: "fail" }] as const)(
+    "fails its step in the first attempt, and says that it was rolled back (%j)",
+    async (retry) => {
+      const workflow = markPaid(retry);
+      const on = await openRuntime({ workflows: [workflow] });
+      await expect(on.runWorkflow(workflow)).rejects.toThrow(
+        "failed after 1 attempt: The transaction was rolled back",
+      );
+      expect([calls, await names()]).toEqual([1, []]);
+    },
+  );
+
+  test.each([{ whenExhausted: "park" }, { whenUnstorable: "park" }] as const)(
+    "parks at once with %j, and a plain retry commits it once",
+    async (retry) => {
+      const workflow = markPaid(retry);
+      const on = await openRuntime({ workflows: [workflow] });
+      const run = await on.startWorkflow(workflow);
+      for await (const { parking } of run.history({ follow: true })) if (parking) break;
+      const [step] = (await run.describe()).pendingOperations;
+      expect(step?.parked).toEqual({
+        idempotencyKey: expect.any(String),
+        isOutcomeUnknown: false,
+        canComplete: true,
+      });
+      expect([calls, await names()]).toEqual([1, []]);
+      isFixed = true;
+      await run.retry();
+      expect(await run.waitForCompletion()).toBe("paid");
+      expect(await names()).toEqual(["a"]);
+    },
+  );
+});

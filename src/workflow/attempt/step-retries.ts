@@ -2,7 +2,7 @@
 import { ContextMisuseError } from "../../errors/index.ts";
 import type { PendingOperation } from "../../machine/effects.ts";
 import type { Failure } from "../../model/commands/command.ts";
-import { isGivenUp, isInstance } from "../../model/failure.ts";
+import { isGivenUp, isInstance, isRolledBack } from "../../model/failure.ts";
 import { type RetryDecision, retryDecision } from "../../model/retry-policy.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { Logger } from "../../util/logger.ts";
@@ -31,9 +31,11 @@ export interface Retry {
   readonly error: unknown;
   readonly failure: Failure;
   readonly delayMs: number;
+  /** True if the function has returned, and the step parks by `whenUnstorable`. */
+  readonly hasEffect?: boolean;
 }
 
-const MISUSED: RetryDecision = { type: "fail", reason: "nonRetryableErrors", thrown: null };
+const NOT_RETRIED: RetryDecision = { type: "fail", reason: "nonRetryableErrors", thrown: null };
 const TOO_LATE: RetryDecision = { type: "fail", reason: "maximumDuration", thrown: null };
 
 /** Applies a step's retry policy, leaving out the attempts that must not count against the step. */
@@ -70,12 +72,16 @@ export class StepRetries {
   decide(work: StepWork, { run, attempt, error, failure, elapsedMs }: FailedAttempt): StepDecision {
     const { policy, isAtMostOnce } = work.settings;
     // Using the workflow context inside a step is a bug that every attempt would repeat.
-    if (isInstance(error, ContextMisuseError)) return MISUSED;
+    if (isInstance(error, ContextMisuseError)) return NOT_RETRIED;
     if (!isAtMostOnce && isUncounted(failure)) this.#uncounted += 1;
     if (isWait(failure)) this.#waits += 1;
     if (isGivenUp(failure)) return { type: "retry", delayMs: 0 };
+    // Another attempt of a transaction would return the same kind of result, so this one is its last.
+    const isLast = isRolledBack(failure);
+    if (isLast && policy.whenUnstorable !== null)
+      return policy.whenUnstorable === "park" ? { type: "exhausted" } : NOT_RETRIED;
     const decision = retryDecision({
-      policy: { ...policy, maximumAttempts: policy.maximumAttempts + this.#uncounted },
+      policy: { ...policy, maximumAttempts: isLast ? 1 : policy.maximumAttempts + this.#uncounted },
       attempt: attempt - this.#attemptsBefore,
       waits: this.#waits,
       error,

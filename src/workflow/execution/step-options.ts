@@ -30,6 +30,8 @@ export const STEP_OPTIONS: readonly string[] = KEYS.known;
 
 const DEFAULT_POLICY: ResolvedRetryPolicy = resolveRetryPolicy(undefined, "retry");
 const ONCE: ResolvedRetryPolicy = resolveRetryPolicy({ maximumAttempts: 1 }, "retry");
+/** An `atMostOnce` step never parks, but its run reports a result that the defaults would have parked. */
+const ONCE_REPORTED: ResolvedRetryPolicy = { ...ONCE, whenUnstorable: "park" };
 
 const constants = new WeakSet<StepOptions>();
 
@@ -68,9 +70,14 @@ export class StepOptionsReader {
     return this.#defaults?.retry?.whenExhausted === "park";
   }
 
-  /** Fills in missing options from the definition's defaults. Nothing is validated. */
+  /**
+   * Fills in missing options from the definition's defaults. Nothing is validated. `whenUnstorable` is left for `work` to fill in, which
+   * would refuse it as the step's own option beside a `totalTimeout`.
+   */
   withDefaults(options: StepOptions): StepOptions {
-    return withDefaults(options, this.#defaults);
+    const merged = withDefaults(options, this.#defaults);
+    if (merged.retry?.whenUnstorable === options.retry?.whenUnstorable) return merged;
+    return { ...merged, retry: { ...merged.retry, whenUnstorable: undefined } };
   }
 
   /** @throws {InvalidArgumentError} naming what is wrong with the function or an option. */
@@ -115,13 +122,17 @@ export function checkStepOptions(options: StepOptions, field: string): void {
 
 const WITH_TOTAL_TIMEOUT = "with totalTimeout, which ends the step";
 
-/** Refuses `whenExhausted: "park"` for a step that never parks. @throws {InvalidArgumentError} */
+/** Refuses `"park"` for a step that never parks. @throws {InvalidArgumentError} */
 export function refusePark(options: StepOptions | undefined, field: string, when: string): void {
-  if (options?.retry?.whenExhausted !== "park") return;
-  const expected = `"fail" or "pause" ${when}`;
+  const { whenExhausted, whenUnstorable } = options?.retry ?? {};
+  if (whenExhausted !== "park" && whenUnstorable !== "park") return;
+  const [name, choices] =
+    whenExhausted === "park"
+      ? ["whenExhausted", '"fail" or "pause"']
+      : ["whenUnstorable", '"fail"'];
   throw new InvalidArgumentError({
-    field: `${field}.retry.whenExhausted`,
-    expected,
+    field: `${field}.retry.${name}`,
+    expected: `${choices} ${when}`,
     found: '"park"',
   });
 }
@@ -144,8 +155,9 @@ function parseSettings(options: StepOptions, field: string, own?: StepOptions): 
   const semantics = oneOf(`${field}.semantics`, options.semantics, ["atLeastOnce", "atMostOnce"]);
   const isAtMostOnce = semantics === "atMostOnce";
   checkAfterFailure(`${field}.afterFailure`, options.afterFailure);
+  const once = retry?.whenUnstorable === "park" ? ONCE_REPORTED : ONCE;
   return {
-    policy: isAtMostOnce ? ONCE : policyOf(retry, field),
+    policy: isAtMostOnce ? once : policyOf(retry, field),
     timeoutMs: timeLeftOf(timeout, `${field}.timeout`),
     totalTimeoutMs: timeLeftOf(totalTimeout, `${field}.totalTimeout`),
     heartbeatTimeoutMs:

@@ -335,6 +335,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
           idempotencyKey: key,
           refusesValue: fc.constant(true),
           isOutcomeUnknown: fc.constant(true),
+          hasEffect: fc.constant(true),
         },
         { requiredKeys: ["idempotencyKey"] },
       ),
