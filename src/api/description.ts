@@ -176,6 +176,8 @@ export interface ParkedStep {
   readonly isOutcomeUnknown: boolean;
   /** False for a model call and a computed variable. */
   readonly canComplete: boolean;
+  /** Set if `whenUnstorable` has parked it. It has had its effect, so only a retry that names it repeats it. */
+  readonly hasEffect?: true | undefined;
 }
 
 /** The work that waits for a run with a parked step. */

@@ -118,7 +118,7 @@ function detailLines(run: RunAnswer, screen: Screen): string[] {
   const parked = run.pendingOperations.flatMap(({ key, parked: one }) =>
     one === undefined
       ? []
-      : `  ${key} is parked${one.isOutcomeUnknown ? ", and may have taken effect" : ""}; idempotency key ${one.idempotencyKey}`,
+      : `  ${key} is parked${one.hasEffect ? ", and has had its effect" : one.isOutcomeUnknown ? ", and may have taken effect" : ""}; idempotency key ${one.idempotencyKey}`,
   );
   const advice = ["Decide with: raftwork retry, complete or fail", behindText(run)].filter(Boolean);
   if (parked.length > 0) lines.push(...firstLines(parked), ...advice.map((text) => `  ${text}`));

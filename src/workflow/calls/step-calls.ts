@@ -93,13 +93,16 @@ export async function retryRun(
   const { applyLoop, engine, reader } = context.parts;
   const run = foundRun(applyLoop.machine, target);
   const wasBlockedFork = reader.mismatchOf(run) !== null;
+  const before = reader.statusSummary(run);
   const hasSteps = engine.retry(run);
   if (wasBlockedFork) await engine.runStatus.inspect(run);
   const mismatch = reader.mismatchOf(run);
   if (mismatch !== null) throw mismatch;
   if (hasSteps)
     await controlRun(context, { type: "Resume", ...target, reason: "", onlySteps: true }, bounds);
-  else refuseIfParked(run, applyLoop.machine);
+  // Beside steps that have had their effect, a blocked run or a dead letter is still something to retry.
+  else if (run.pauseSeq !== null || (before?.needsLook === "parked" && !before.deadLetters))
+    refuseIfParked(run, applyLoop.machine);
   // Either sign of a graph can be missing: this node may lack the definition, and the leader may not have recorded a dead letter yet.
   const isGraph = engine.runStatus.isGraph(run) || reader.statusSummary(run)?.deadLetters;
   if (!isGraph || run.status !== "running") return;
@@ -107,11 +110,14 @@ export async function retryRun(
   await settleDeadLetters(context, letters, bounds);
 }
 
-/** Refuses a retry that would leave a step parked, as in a paused run. @throws {StepNotParkedError} */
+/** Refuses a retry that would leave a step parked, because its run is paused or it has had its effect. @throws {StepNotParkedError} */
 function refuseIfParked(run: RunView, machine: Machine): void {
   const parked = [...machine.pendingOperations(run)].find(({ progress }) => progress?.isParked);
   if (parked === undefined) return;
-  const found = "that it is, but its run is paused; resume the run first";
+  const found =
+    run.pauseSeq === null
+      ? "that it is, but it has had its effect; complete it, or name it in the retry to repeat the effect"
+      : "that it is, but its run is paused; resume the run first";
   throw new StepNotParkedError({ workflowId: run.workflowId, step: parked.key, found });
 }
 
