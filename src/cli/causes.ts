@@ -29,6 +29,10 @@ const OVERVIEW_MS = 3000;
 const POLL_MS = 200;
 const MISSES_MAX = 25;
 
+/** Says why `fork --cause` leaves blocked runs alone, and what repairs them. */
+export const BLOCKED_ADVICE =
+  "A blocked run is still open, and continues once the deployed code fits its history; raftwork replay checks that. To fork one instead, terminate it and fork it by its id.";
+
 /** Lists the causes. @throws {CommandError} */
 export async function causes(flags: ServerFlags & OutputFlags): Promise<void> {
   const client = await ApiClient.open(flags);
@@ -36,7 +40,8 @@ export async function causes(flags: ServerFlags & OutputFlags): Promise<void> {
   await screen.show(async (): Promise<Frame> => {
     const answer = await client.request<CausesAnswer>("/causes");
     if (flags.json) return { lines: jsonLines(answer.causes) };
-    const notes = answer.bulk.map(bulkLine);
+    const advice = answer.causes.filter(({ hasEffect }) => hasEffect).flatMap(effectAdvice);
+    const notes = [...advice, ...answer.bulk.map(bulkLine)];
     if (answer.causes.length === 0) return { lines: [], notes: [summary([]), ...notes] };
     return { lines: causeLines(answer.causes, screen), notes };
   }, flags.watch);
@@ -61,7 +66,10 @@ export async function overview(): Promise<boolean> {
       : [`list --cause ${first.id}`, "list the runs of a cause"],
     action === null
       ? ["open", "open the dashboard"]
-      : [`${action} --cause ${first?.id}`, "repair all of them"],
+      : [
+          `${action} --cause ${first?.id}${action === "complete" ? " [JSON]" : ""}`,
+          "repair all of them",
+        ],
     all.length > OVERVIEW_CAUSES ? ["causes", "list all causes"] : ["--help", "list all commands"],
   ];
   const width = Math.max(...hints.map(([command = ""]) => command.length));
@@ -82,13 +90,16 @@ export async function repairCause(
   action: BulkAnswer["do"],
   flags: ServerFlags &
     OutputFlags &
-    Pick<BulkRequest, "children" | "afterFailure" | "reason" | "includeOwing"> & {
+    Pick<
+      BulkRequest,
+      "children" | "afterFailure" | "reason" | "includeOwing" | "repeatEffects" | "value"
+    > & {
       readonly cause: string;
       readonly yes?: boolean | undefined;
     },
   opened?: ApiClient,
 ): Promise<void> {
-  const { cause, children, afterFailure, reason, includeOwing } = flags;
+  const { cause, children, afterFailure, reason, includeOwing, repeatEffects, value } = flags;
   const client = opened ?? (await ApiClient.open(flags));
   const confirmed =
     action === "delete" && !flags.yes ? await confirmDelete(client, flags) : undefined;
@@ -102,6 +113,8 @@ export async function repairCause(
       afterFailure,
       reason,
       includeOwing,
+      repeatEffects,
+      value,
       confirmed,
     },
   });
@@ -129,7 +142,20 @@ export async function repairCause(
     process.stderr.write(
       `To ${action} those too, and give up what they owe, add --include-owing.\n`,
     );
+  const refusesValue = listed.some((one) => one.id === cause && one.refusesValue);
+  if (bulk.skippedEffects && !flags.json)
+    process.stderr.write(`${effectAdvice({ id: cause, refusesValue }).join("\n")}\n`);
+  if (bulk.skippedBlocked && !flags.json) process.stderr.write(`${BLOCKED_ADVICE}\n`);
   if (bulk.refused > 0 || bulk.done === 0) process.exitCode = EXIT.refused;
+}
+
+/** Returns the lines that say how to repair a cause whose steps have had their effect. */
+function effectAdvice({ id, refusesValue }: Pick<CauseAnswer, "id" | "refusesValue">): string[] {
+  return [
+    `The steps of ${id} have had their effect.`,
+    ...(refusesValue ? [] : [`  To give them a result: raftwork complete --cause ${id} [JSON]`]),
+    `  To repeat the effect:  raftwork retry --cause ${id} --repeat-effects`,
+  ];
 }
 
 /** Returns the runs that the user has agreed to delete: none if the cause is not listed. */

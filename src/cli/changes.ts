@@ -1,10 +1,10 @@
-/** `raftwork cancel`, `terminate`, `pause`, `resume`, `retry`, `discard`, `dismiss`, `delete`, `fork` and `rerun`. */
-import type { ForkRunRequest, RunAnswer, StartedAnswer } from "../http/answers.ts";
+/** `raftwork cancel`, `terminate`, `pause`, `resume`, `retry`, `complete`, `fail`, `discard`, `dismiss`, `delete`, `fork` and `rerun`. */
+import type { CausesAnswer, ForkRunRequest, RunAnswer, StartedAnswer } from "../http/answers.ts";
 import type { ForkPreviewAnswer } from "../view/fork-preview.ts";
 import { debtText } from "../view/status.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import { integerArgument, jsonArgument } from "./arguments.ts";
-import { repairCause } from "./causes.ts";
+import { BLOCKED_ADVICE, repairCause } from "./causes.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import {
   type ChoiceFlags,
@@ -13,6 +13,7 @@ import {
   NoAnswerError,
   previewLines,
 } from "./fork-preview.ts";
+import { completeStep } from "./messages.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { printStarted } from "./run.ts";
 import { jsonLines, writeIds, writeLines } from "./screen.ts";
@@ -24,9 +25,11 @@ export interface ChangeFlags extends ServerFlags, OutputFlags {
   readonly reason?: string | undefined;
   /** Only for `retry`. */
   readonly step?: string | undefined;
+  /** Only for `retry` of a cause. A step that is named is always retried. */
+  readonly repeatEffects?: boolean | undefined;
   /** Only for `retry` and `discard`. */
   readonly node?: string | undefined;
-  /** Only for `fork`, `retry`, `discard`, `dismiss` and `delete`, instead of workflow ids. */
+  /** Only for `fork`, `retry`, `complete`, `fail`, `discard`, `dismiss` and `delete`, instead of workflow ids. */
   readonly cause?: string | undefined;
   /** Only for `dismiss` and `delete` of a cause. A run that is named by its id is always included. */
   readonly includeOwing?: boolean | undefined;
@@ -73,6 +76,10 @@ export async function change(
     const children = flags.children === true ? undefined : flags.children;
     if (cause !== undefined) return repairCause(what, { ...flags, cause, children });
   }
+  if (flags.repeatEffects) {
+    const message = "--repeat-effects: expected --cause; for one run, name the step with --step";
+    throw new CommandError(message, EXIT.usage);
+  }
   const { run, reason, children, node, step, json, quiet } = flags;
   const body = { reason, children, node };
   await forEach(workflowIds, flags, async (client, workflowId) => {
@@ -89,6 +96,21 @@ export async function change(
     else if (before === null) writeLines([`${oneLine(workflowId)}  ${DONE[what]}`]);
     else writeLines([oneLine(`${workflowId}  ${(isRetry ? retryText : dismissalText)(before)}`)]);
   });
+}
+
+/** Completes a parked step, or those of a cause. `words` are the workflow id, the step and the value, or only the value. @throws {CommandError} */
+export async function complete(words: readonly string[], flags: ChangeFlags): Promise<void> {
+  const { cause } = flags;
+  const [workflowId, name, value] = words;
+  if (cause === undefined && workflowId !== undefined && name !== undefined)
+    return completeStep({ workflowId, name, value }, flags);
+  if (cause === undefined || words.length > 1) {
+    const found = cause === undefined ? "neither" : "both";
+    const message = `Expected a workflow id and a step, or --cause, found ${found}`;
+    throw new CommandError(message, EXIT.usage);
+  }
+  const result = await jsonArgument(words[0], "value");
+  return repairCause("complete", { ...flags, cause, value: result, children: undefined });
 }
 
 /** Lets a parked step fail, or those of a cause. @throws {CommandError} */
@@ -203,10 +225,11 @@ async function forkCause(cause: string, flags: ForkFlags): Promise<void> {
   const preview = await readPreview();
   const { runs } = preview;
   if (runs === 0 && !preview.skippedChildren) {
-    throw new CommandError(
-      `No runs of the cause ${cause} can be forked; see raftwork causes`,
-      EXIT.notFound,
-    );
+    const { causes } = await client.request<CausesAnswer>("/causes");
+    const reason = causes.find(({ id }) => id.startsWith(cause))?.reason;
+    const isBlocked = reason === "blocked" || reason === "definition";
+    const advice = isBlocked ? `. ${BLOCKED_ADVICE}` : "; see raftwork causes";
+    throw new CommandError(`No runs of the cause ${cause} can be forked${advice}`, EXIT.notFound);
   }
   const subject = runs === 1 ? "1 run" : `${runs} runs`;
   writeLines(flags.json ? jsonLines([preview]) : previewLines(subject, preview));

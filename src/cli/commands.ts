@@ -334,6 +334,8 @@ function addChanges(raftwork: Command): void {
       const how = "only dead letters that ask: restart their children, or resume with the results";
       command.addOption(step.conflicts(["cause", "node", "children"]));
       command.addOption(new Option("--children <how>", how).choices(["restart", "resume"]));
+      const repeat = "with --cause, also the parked steps that have had their effect";
+      command.addOption(new Option("--repeat-effects", repeat).conflicts("children"));
     }
     if (what === "dismiss" || what === "delete")
       command.option("--include-owing", "with --cause, also the failed runs that owe something");
@@ -358,12 +360,14 @@ function addChanges(raftwork: Command): void {
 function addStepChanges(raftwork: Command): void {
   withRunFlags(
     raftwork
-      .command("complete <id> <step> [value]")
+      .command("complete [id] [step] [value]")
       .description("complete a parked step, by name or key, with a JSON value"),
-  ).action(async (workflowId: string, name: string, ...[value, flags]: Rest) => {
-    const { completeStep } = await import("./messages.ts");
-    await completeStep({ workflowId, name, value }, flags);
-  });
+  )
+    .addOption(causeOption("complete all parked steps of a cause; the only argument is the value"))
+    .action(async function (this: Command) {
+      const { complete } = await import("./changes.ts");
+      await complete(this.args, this.opts<ChangeFlags>());
+    });
   withRunFlags(
     raftwork.command("fail [id] [step]").description("let a parked step fail with its last error"),
   )

@@ -19,6 +19,10 @@ export interface CauseAnswer {
   readonly owing?: Owing | undefined;
   /** True if it has dead letters whose retry needs `children`. */
   readonly needsChoice?: boolean | undefined;
+  /** True if it has parked steps that have had their effect, whose retry needs `repeatEffects`. */
+  readonly hasEffect?: boolean | undefined;
+  /** True if it has parked steps that cannot be completed, such as model calls. */
+  readonly refusesValue?: boolean | undefined;
   /** Null unless the runs have failed. */
   readonly firstFailedAt: number | null;
   readonly lastFailedAt: number | null;
@@ -32,10 +36,14 @@ export type Owing = Readonly<Record<NonNullable<RunSummary["owes"]>, number>>;
 /** The body of `POST /bulk`. */
 export interface BulkRequest {
   readonly filter: { readonly cause: string };
-  /** `delete` needs the role admin. `fail` is for parked steps, and `discard` for dead letters. */
-  readonly do: "fork" | "retry" | "fail" | "discard" | "dismiss" | "delete";
+  /** `delete` needs the role admin. `complete` and `fail` are for parked steps, and `discard` for dead letters. */
+  readonly do: "fork" | "retry" | "complete" | "fail" | "discard" | "dismiss" | "delete";
   /** The cause as the caller saw it. If it has more runs or a later failure, nothing is done. */
   readonly confirmed?: Pick<CauseAnswer, "count" | "lastFailedAt"> | undefined;
+  /** Only for `complete`: the result of each step, as JSON. */
+  readonly value?: unknown;
+  /** Only for `retry`: do not skip the parked steps that have had their effect. @defaultValue false */
+  readonly repeatEffects?: boolean | undefined;
   /** Only for `dismiss`. */
   readonly reason?: string | undefined;
   /** Only for `dismiss` and `delete`: do not skip the failed runs that owe something. @defaultValue false */
@@ -65,10 +73,14 @@ export interface BulkAnswer {
   readonly skippedChildren?: number | undefined;
   /** Those of `skipped` that owe something. Older nodes omit it. */
   readonly skippedOwing?: number | undefined;
+  /** Those of `skipped` whose parked steps have had their effect. Older nodes omit it. */
+  readonly skippedEffects?: number | undefined;
+  /** Those of `skipped` that were not forked because they are blocked. Older nodes omit it. */
+  readonly skippedBlocked?: number | undefined;
   readonly refused: number;
   /** Error of the first refusal. */
   readonly refusal: string | null;
-  /** Outcomes of `done`. `GET /runs?failedAgain={id}` lists the runs that failed again. */
+  /** Outcomes of `done`, or of the runs that they have continued as. `GET /runs?failedAgain={id}` lists the runs that failed again. */
   readonly completed: number;
   readonly running: number;
   readonly failedAgain: number;
@@ -133,7 +145,9 @@ export function causeDebts({ reason, owing }: CauseAnswer): string {
 }
 
 /** Returns the bulk action that repairs the runs of a cause; null if there is none. */
-export function repairOf({ reason, step, count, owing }: CauseAnswer): "fork" | "retry" | null {
+export function repairOf(cause: CauseAnswer): "fork" | "retry" | "complete" | null {
+  const { reason, step, count, owing, hasEffect, refusesValue } = cause;
+  if (hasEffect && !refusesValue) return "complete";
   // These runs have ended.
   if (reason === "parked" && owing?.parked === count) return null;
   if (reason === "blocked" && step !== null) return "fork";
@@ -145,11 +159,22 @@ export function repairOf({ reason, step, count, owing }: CauseAnswer): "fork" | 
 
 const VERBS = {
   fork: ["Resuming", "Resumed"],
+  complete: ["Completing the parked steps of", "Completed the parked steps of"],
   fail: ["Failing the parked steps of", "Failed the parked steps of"],
   retry: ["Retrying", "Retried"],
   discard: ["Discarding the dead letters of", "Discarded the dead letters of"],
   dismiss: ["Dismissing", "Dismissed"],
   delete: ["Deleting", "Deleted"],
+} as const;
+
+const SKIP_REASONS = {
+  fork: "left to a parent, or repaired already",
+  retry: "not waiting",
+  complete: "not parked",
+  fail: "not parked",
+  discard: "not failed",
+  dismiss: "not failed",
+  delete: "not failed",
 } as const;
 
 /** Returns a text such as `Resumed 80 runs`, or `Resuming 12 of 80 runs`. */
@@ -162,15 +187,16 @@ export function bulkTitle({ do: action, isOver, done, matched }: BulkAnswer): st
 /** Returns texts such as `78 completed`. It leaves out the runs that failed again, because the page links to those. */
 export function bulkOutcomes(bulk: BulkAnswer): string[] {
   const { done, completed, running, failedAgain, skipped, refused, refusal } = bulk;
-  const { skippedChildren = 0, skippedOwing = 0 } = bulk;
-  const isRepair = bulk.do === "fork" || bulk.do === "retry";
-  const notRepaired = bulk.do === "fork" ? "left to a parent, or repaired already" : "not waiting";
-  const skipReason = isRepair ? notRepaired : bulk.do === "fail" ? "not parked" : "not failed";
+  const { skippedChildren = 0, skippedOwing = 0, skippedEffects = 0, skippedBlocked = 0 } = bulk;
+  const isRepair = bulk.do === "fork" || bulk.do === "retry" || bulk.do === "complete";
+  const explained = skippedChildren + skippedOwing + skippedEffects + skippedBlocked;
   const counts = [
     [completed, "completed"],
     [running, "in progress"],
     [isRepair ? done - completed - running - failedAgain : 0, "ended otherwise"],
-    [skipped - skippedChildren - skippedOwing, `skipped (${skipReason})`],
+    [skipped - explained, `skipped (${SKIP_REASONS[bulk.do]})`],
+    [skippedEffects, "skipped (the step has had its effect)"],
+    [skippedBlocked, "skipped (blocked, not failed)"],
     [skippedOwing, "skipped (something is owed)"],
     [skippedChildren, "skipped (a parent may have made up for the failure: fork or dismiss by id)"],
     [refused, `refused (${refusal})`],

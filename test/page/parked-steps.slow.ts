@@ -3,6 +3,8 @@
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Shell } from "../cli/support/transcripts.ts";
+import { changedCode, startUnderOldCode } from "../server/support/changed-code.ts";
+import { invoice, ledger, parkInvoices } from "../server/support/invoices.ts";
 import { bank, endOf, parkPayments, payment } from "../server/support/payments.ts";
 import { openServed } from "../server/support/served.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
@@ -118,4 +120,91 @@ test("the command decides on a step and on a cause", async () => {
     "Failed the parked steps of 2 runs",
   );
   for (const one of ["all-1", "all-2"]) expect(await endOf(runtime, one)).toEqual(FAILED);
+});
+
+test.each([1440, 390])("no button repeats an effect without asking, at %i px", async (width) => {
+  await using served = await openServed([invoice]);
+  const { runtime, server } = served;
+  await parkInvoices(runtime, ["one", "all-1", "all-2"]);
+  ledger.isFixed = true;
+  const { page } = await openPage(browser, server.url, { viewport: { width, height: 900 } });
+  onTestFinished(() => page.context().close());
+  const button = (name: string) => page.getByRole("button", { name, exact: true });
+  const check = async (name: string): Promise<void> => {
+    const shots = process.env["SHOTS"];
+    if (shots !== undefined) await page.screenshot({ path: `${shots}/${name}-${width}.png` });
+    await checkAccess(page);
+  };
+
+  await page.locator(".row", { hasText: "one" }).first().click();
+  await button("Retry mark").click();
+  await page.getByText("A retry repeats it, with the same").waitFor();
+  await check("effect-step");
+  await button("Retry the step").click();
+  expect(await endOf(runtime, "one")).toEqual(["marked"]);
+
+  await page.goto(server.url);
+  await button("Complete all 2").click();
+  await page.getByLabel("Value (JSON, optional)").fill('"by hand"');
+  await check("effect-complete");
+  await button("Complete the parked steps of 2 runs").click();
+  for (const id of ["all-1", "all-2"]) expect(await endOf(runtime, id)).toEqual(["by hand"]);
+  expect(ledger.effects).toEqual(["one", "all-1", "all-2", "one"]);
+
+  await parkInvoices(runtime, ["again"]);
+  ledger.isFixed = true;
+  await page.goto(server.url);
+  await button("Complete 1 run").waitFor();
+  await page.getByLabel("More for invoice / mark").click();
+  await page.getByText("Retry the parked steps").click();
+  const retry = page.getByRole("dialog").getByRole("button", { name: "Retry 1 run" });
+  await retry.click();
+  expect(await page.locator("dialog input:invalid").count()).toBe(1);
+  await page.getByLabel("These steps have had their effect.").check();
+  await check("effect-retry");
+  await retry.click();
+  expect(await endOf(runtime, "again")).toEqual(["marked"]);
+});
+
+test("the command completes a cause whose steps have had their effect, or repeats them on request", async () => {
+  await using served = await openServed([invoice]);
+  const { runtime } = served;
+  const shell = new Shell(served.server.url);
+  onTestFinished(() => shell.close());
+  await parkInvoices(runtime, ["a", "b"]);
+  const { id } = JSON.parse(await shell.run("raftwork causes --json")) as { id: string };
+  expect(await shell.run("raftwork causes")).toContain(`raftwork complete --cause ${id} [JSON]`);
+  expect(await shell.run("raftwork describe a")).toContain("has had its effect");
+  expect(await shell.run("raftwork retry a")).toMatch(/has had its effect.*exit code 5/s);
+  expect(await shell.run("raftwork retry a --repeat-effects")).toMatch(/--step.*exit code 2/s);
+  expect(await shell.run(`raftwork retry --cause ${id}`)).toMatch(
+    /2 skipped \(the step has had its effect\).*--repeat-effects.*exit code 5/s,
+  );
+  expect(await shell.run(`raftwork complete a mark --cause ${id}`)).toMatch(/both.*exit code 2/s);
+  expect(await shell.run("raftwork complete a")).toMatch(/a step.*exit code 2/s);
+  expect(await shell.run(`raftwork complete --cause ${id} '{"paid":true}'`)).toContain(
+    "Completed the parked steps of 2 runs",
+  );
+  expect(await endOf(runtime, "b")).toEqual([{ paid: true }]);
+  expect(ledger.effects).toEqual(["a", "b"]);
+
+  await parkInvoices(runtime, ["c"]);
+  ledger.isFixed = true;
+  await shell.run(`raftwork retry --cause ${id} --repeat-effects`);
+  expect(await endOf(runtime, "c")).toEqual(["marked"]);
+});
+
+test("`fork --cause` says what repairs blocked runs", async () => {
+  await using served = await openServed([changedCode("new")], {}, undefined, startUnderOldCode);
+  const shell = new Shell(served.server.url);
+  onTestFinished(() => shell.close());
+  await expect
+    .poll(() => served.runtime.countNeedsLook(), EVENTUALLY)
+    .toMatchObject({ blocked: 1 });
+  const { id } = JSON.parse(await shell.run("raftwork causes --json")) as { id: string };
+  const advice = "continues once the deployed code fits its history";
+  const output = await shell.run(`raftwork fork --cause ${id}`);
+  expect(output).toContain("1 skipped (blocked, not failed)");
+  expect(output).toContain(advice);
+  expect(await shell.run(`raftwork fork --cause ${id} --dry-run`)).toContain(advice);
 });

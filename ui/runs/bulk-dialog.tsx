@@ -2,7 +2,7 @@
 import { useSignal } from "@preact/signals";
 import { type BulkAnswer, type CauseAnswer, causePlace, owingText } from "../../src/view/causes.ts";
 import { ConfirmCount, Dialog, Reason } from "../parts/dialog.tsx";
-import { textField } from "../parts/fields.ts";
+import { jsonField, textField } from "../parts/fields.ts";
 import { ACTION_LABELS, CHILDREN_CHOICES, CHILDREN_QUESTION, runsText } from "./action-labels.ts";
 import { causes, refresh, startBulk } from "./causes.ts";
 import { useForkPreview } from "./fork-preview.tsx";
@@ -12,12 +12,21 @@ type BulkAction = BulkAnswer["do"];
 const BULK_TEXTS: Readonly<Record<BulkAction, string>> = {
   fork: "Fix the cause first. Each run continues from its failure, within the limits of its queue.",
   retry: "Each run makes its next attempt now, with the same idempotency key.",
+  complete:
+    "Do this only if the effect of each step has happened. The steps do not run again: each workflow continues with this same value, and a compensation gets it.",
   fail: "Each workflow gets the last error of its step. It may catch it, undo its saga, or fail. Nothing undoes a step that has taken effect.",
   discard:
     "The dead letters with this cause are removed. Each graph continues without their results.",
   dismiss: ACTION_LABELS.dismiss.text,
   delete: `Earlier runs with the same ids are deleted too. Children that are not in this cause stay, and so do onFailure runs. ${ACTION_LABELS.delete.text}`,
 };
+
+function labelOf(action: BulkAction, runs: string): string {
+  if (action === "complete") return `Complete the parked steps of ${runs}`;
+  if (action === "fail") return `Fail the parked steps of ${runs}`;
+  if (action === "discard") return `Discard the dead letters of ${runs}`;
+  return ACTION_LABELS[action].bulkLabel(runs);
+}
 
 /** Asks before an action on all runs of a cause, and starts it. */
 export function BulkDialog({
@@ -36,10 +45,7 @@ export function BulkDialog({
   const owing = action === "dismiss" || action === "delete" ? compensation + parked + messages : 0;
   const count = cause.count - (includeOwing.value ? 0 : owing);
   const runs = runsText(count);
-  const label =
-    action === "discard" || action === "fail"
-      ? `${action === "fail" ? "Fail the parked steps" : "Discard the dead letters"} of ${runs}`
-      : ACTION_LABELS[action].bulkLabel(runs);
+  const label = labelOf(action, runs);
   const isStarted = useSignal(false);
   const body = { cause: cause.id, children: "resume" } as const;
   const preview = useForkPreview(action === "fork" ? { path: "/forks/preview", body } : null);
@@ -47,7 +53,11 @@ export function BulkDialog({
     try {
       const options = { reason: textField(form, "reason"), includeOwing: includeOwing.value };
       const [children] = CHILDREN_CHOICES.find(([one]) => one === form.get("children")) ?? [];
-      await startBulk(cause, action, { ...preview.chosen, ...options, children });
+      const steps = {
+        value: jsonField(form, "value"),
+        repeatEffects: form.has("repeatEffects") || undefined,
+      };
+      await startBulk(cause, action, { ...preview.chosen, ...options, ...steps, children });
     } catch (error) {
       // If the cause has grown, ask again for its present runs.
       await refresh();
@@ -81,6 +91,20 @@ export function BulkDialog({
           " A flow node starts over: it repeats its steps, may repeat children, and waits for its signals again."}
       </p>
       {preview.view}
+      {action === "complete" && (
+        <label>
+          Value (JSON, optional)
+          <textarea name="value" rows={5} spellcheck={false} />
+        </label>
+      )}
+      {action === "retry" && cause.hasEffect === true && (
+        <label class="check">
+          <input type="checkbox" name="repeatEffects" required />
+          <span>
+            <b>These steps have had their effect.</b> Repeat it
+          </span>
+        </label>
+      )}
       {action === "retry" && cause.needsChoice === true && (
         <fieldset class="choices">
           <legend>{CHILDREN_QUESTION}</legend>

@@ -27,6 +27,7 @@ const BulkDialog = lazy(async () => (await import("./bulk-dialog.tsx")).BulkDial
 /** Number of causes above the list of all runs. The tab "Needs attention" has all of them. */
 const CAUSES_MAX = 8;
 type BulkAction = BulkAnswer["do"];
+const VERBS = { fork: "Resume", retry: "Retry", complete: "Complete" } as const;
 const NO_RUN = { run: null, number: null, at: null } as const;
 
 /** Shows all causes above an unfiltered list, and one cause above its runs. */
@@ -121,10 +122,16 @@ function Cause({ cause, onAct }: { cause: CauseAnswer; onAct: (action: BulkActio
       {action !== null && mayOperate.value && (
         <div class="cause-actions">
           <button type="button" onClick={() => onAct(action)}>
-            {action === "fork" ? "Resume" : "Retry"} {all}
+            {VERBS[action]} {all}
           </button>
           {reason === "parked" && (
             <More label={`More for ${causePlace(cause)}`}>
+              {action === "complete" && (
+                <MenuItem text="Retry the parked steps" onClick={() => onAct("retry")} />
+              )}
+              {action !== "complete" && cause.refusesValue !== true && (
+                <MenuItem text="Complete the parked steps" onClick={() => onAct("complete")} />
+              )}
               <MenuItem text="Fail the parked steps" onClick={() => onAct("fail")} />
             </More>
           )}

@@ -61,14 +61,17 @@ export async function startBulk(
     afterFailure,
     includeOwing,
     children,
-  }: Pick<BulkRequest, "reason" | "afterFailure" | "includeOwing" | "children">,
+    value,
+    repeatEffects,
+  }: Omit<BulkRequest, "filter" | "do" | "confirmed">,
 ): Promise<void> {
   const options =
     action === "fork"
       ? { children: "resume", afterFailure }
       : { reason: reason || undefined, includeOwing: includeOwing || undefined, children };
-  const confirmed = action !== "fork" && action !== "retry" ? { count, lastFailedAt } : undefined;
-  const body = { filter: { cause }, do: action, confirmed, ...options };
+  const isHarmless = action === "fork" || (action === "retry" && !repeatEffects);
+  const confirmed = isHarmless ? undefined : { count, lastFailedAt };
+  const body = { filter: { cause }, do: action, confirmed, value, repeatEffects, ...options };
   const started = await send<BulkAnswer>("/bulk", body);
   operations.value = [started, ...operations.peek().filter(({ id }) => id !== started.id)];
   void refreshSoon();

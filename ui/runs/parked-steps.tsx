@@ -32,7 +32,8 @@ export function ParkedSteps({ run }: { readonly run: RunAnswer }) {
   };
   const choose = (key: string, action: Action): void => {
     problem.value = null;
-    if (action !== "retry") asked.value = { key, action };
+    const hasEffect = steps.some((step) => step.key === key && step.parked?.hasEffect);
+    if (action !== "retry" || hasEffect) asked.value = { key, action };
     else act(key, action).catch((error: unknown) => (problem.value = errorText(error)));
   };
   const more = steps.length - shownCount.value;
@@ -84,8 +85,10 @@ function Step({ step, onAct }: { step: PendingOperationAnswer; onAct: (action: A
   return (
     <li class="dead-letter parked-step">
       <p>
-        <b>{name}</b> failed {timesText(attempt)}
-        {parked?.isOutcomeUnknown === true && ", and may have taken effect"}
+        <b>{name}</b>{" "}
+        {parked?.hasEffect
+          ? "has had its effect, but its result cannot be stored"
+          : `failed ${timesText(attempt)}${parked?.isOutcomeUnknown ? ", and may have taken effect" : ""}`}
         {(newest.length > 0 ? newest : [lastError]).map((error) => (
           <span key={error}>{error}</span>
         ))}
@@ -111,35 +114,40 @@ interface DecisionProps {
   readonly onClose: () => void;
 }
 
+const DECISIONS = {
+  retry: [
+    "Retry",
+    "The step has had its effect. A retry repeats it, with the same idempotency key.",
+  ],
+  complete: [
+    "Complete",
+    "Do this only if the step's effect has happened. The step does not run again: the workflow continues with this value, and a compensation gets it.",
+  ],
+  fail: [
+    "Fail",
+    "The workflow gets the last error. It may catch it, undo its saga, or fail. If the step has taken effect, nothing undoes that: complete it instead.",
+  ],
+} as const;
+
 function Decision({ name, action, onSubmit, onClose }: DecisionProps) {
-  const isFail = action === "fail";
-  const verb = isFail ? "Fail" : "Complete";
+  const [verb, text] = DECISIONS[action];
+  const takesValue = action === "complete";
   const submit = async (form: FormData) =>
-    onSubmit(isFail ? {} : { value: jsonField(form, "value") });
+    onSubmit(takesValue ? { value: jsonField(form, "value") } : {});
   return (
     <Dialog
       title={`${verb} ${name}?`}
       verb={`${verb} the step`}
-      isDanger={isFail}
+      isDanger={!takesValue}
       onSubmit={submit}
       onClose={onClose}
     >
-      {isFail ? (
-        <p>
-          The workflow gets the last error. It may catch it, undo its saga, or fail. If the step has
-          taken effect, nothing undoes that: complete it instead.
-        </p>
-      ) : (
-        <>
-          <p>
-            Do this only if the step's effect has happened. The step does not run again: the
-            workflow continues with this value, and a compensation gets it.
-          </p>
-          <label>
-            Value (JSON, optional)
-            <textarea name="value" rows={5} spellcheck={false} />
-          </label>
-        </>
+      <p>{text}</p>
+      {takesValue && (
+        <label>
+          Value (JSON, optional)
+          <textarea name="value" rows={5} spellcheck={false} />
+        </label>
       )}
     </Dialog>
   );

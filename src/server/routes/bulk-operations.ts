@@ -1,16 +1,25 @@
 /**
- * Bulk operations: the node forks, retries, fails, dismisses or deletes all runs of a cause, and reports what became of them. An operation lives in this node's memory.
+ * Bulk operations: the node forks, retries, dismisses or deletes all runs of a cause, or completes or fails their parked steps, and reports
+ * what became of them. An operation lives in this node's memory.
  * Each of its calls is an ordinary one, so if the node dies, the runs that it has not reached simply remain in their cause.
  */
 
 import { randomUUID } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import { eachConcurrently } from "../../api/bulk.ts";
 import type { DeadLetter } from "../../api/description.ts";
+import type { WorkflowRun } from "../../api/run.ts";
 import { RaftworkError, WorkflowNotFoundError } from "../../errors/index.ts";
+import type { Value } from "../../http/answers.ts";
 import { RequestRefusedError } from "../../http/errors.ts";
+import { decodeInput } from "../../http/values.ts";
+import type { Machine } from "../../machine/machine.ts";
+import { canRetryNow } from "../../machine/pauses.ts";
+import { type RunView, readHead } from "../../machine/run-view.ts";
 import { parseStatusKey, type RunName } from "../../model/state/state-keys.ts";
+import { decodePayload, encodeChecked } from "../../model/values/payload-codec.ts";
 import type { BulkAnswer, BulkRequest, CauseAnswer } from "../../view/causes.ts";
-import { settleDeadLetters } from "../../workflow/calls/dead-letters.ts";
+import { letterRequestId, settleDeadLetters } from "../../workflow/calls/dead-letters.ts";
 import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
 import { answeringParent, parentOf } from "../../workflow/forks/fork-relatives.ts";
 import type { ServedNode } from "../base/served-node.ts";
@@ -22,17 +31,24 @@ const CONCURRENCY = 16;
 /** Number of finished operations that a node retains. */
 const RETAINED_MAX = 20;
 
-/** A run that was forked or retried. It has failed again if it needs attention with more than `historyLength` events. */
-interface Repaired extends RunName {
-  /** Number of its dead letters that were not retried. @defaultValue 0 */
+/**
+ * A run that was forked, retried or given a step's result. It has failed again if it needs attention with more than `historyLength` events,
+ * or if a run that it has continued as needs attention.
+ */
+interface Repaired extends ListedName {
+  /** Number of its dead letters or parked steps that the repair has left. @defaultValue 0 */
   readonly others?: number;
   readonly historyLength: number;
 }
+
+/** The repair has left nothing in a run that a repaired one has continued as. */
+const CONTINUED = { historyLength: 0, others: 0 };
 
 /** Outcomes in the audit log. The route alone does not say what was done to a run. */
 const OUTCOMES = {
   fork: "done",
   retry: "done",
+  complete: "stepCompleted",
   fail: "stepFailed",
   discard: "discarded",
   dismiss: "dismissed",
@@ -59,6 +75,7 @@ export class BulkOperations {
   /** Starts an operation, unless the request is a repeat or the same work is in progress. */
   async start(call: BulkCall): Promise<BulkOperation> {
     const { node, body, view } = call;
+    const result = body.do === "complete" ? checkedResult(call) : undefined;
     const id = shortHash(call.idempotencyKey ?? randomUUID());
     const cause = await call.causes.find(node, body.filter.cause, view.areHidden);
     const runs = cause?.runs ?? [];
@@ -68,13 +85,15 @@ export class BulkOperations {
       request.filter.cause === body.filter.cause &&
       request.children === body.children &&
       request.afterFailure === body.afterFailure &&
-      request.includeOwing === body.includeOwing;
+      request.includeOwing === body.includeOwing &&
+      request.repeatEffects === body.repeatEffects &&
+      isDeepStrictEqual(request.value, body.value);
     const known = this.#all.get(id) ?? this.list().find(isSame);
     if (known !== undefined) return known;
     if (cause && body.confirmed) checkConfirmed(cause.answer, body.confirmed);
     const finished = this.list().filter(({ isOver }) => isOver);
     for (const old of finished.slice(RETAINED_MAX - 1)) this.#all.delete(old.id);
-    const operation = new BulkOperation(id, call, runs.length);
+    const operation = new BulkOperation(id, call, runs.length, result);
     const byId = new Map<string, ListedName>();
     if (body.do === "fork" || body.do === "delete")
       for (const run of runs) byId.set(run.workflowId, run);
@@ -114,18 +133,23 @@ export class BulkOperation {
     skipped: 0,
     skippedChildren: 0,
     skippedOwing: 0,
+    skippedEffects: 0,
+    skippedBlocked: 0,
     refused: 0,
     completed: 0,
   };
   readonly #fixed: Pick<BulkAnswer, "nodeId" | "startedAt" | "matched">;
   /** For `delete`, which removes the earlier runs of an id too: the ids of which such a run owes something. */
   readonly #owingIds: WorkflowIds;
+  /** For `complete`: the result of each step. */
+  readonly #result: unknown;
   #refusal: { readonly code: string; readonly message: string } | null = null;
 
-  constructor(id: string, { node, body }: BulkCall, matched: number) {
+  constructor(id: string, { node, body }: BulkCall, matched: number, result: unknown) {
     const { nodeId, time: startedAt } = node.asOf();
     this.id = id;
     this.request = body;
+    this.#result = result;
     this.#fixed = { nodeId, startedAt, matched };
     const { owing } = node.core.group.reader.state.machine.troubled;
     const keys = body.do === "delete" ? [...owing.keys()] : [];
@@ -150,32 +174,33 @@ export class BulkOperation {
       // The run may have been repaired since its cause was computed.
       const { calls, reader } = node.core.group;
       const found = await calls.readMachine(node.bounds(), () => reader.statusSummary(name));
-      const { needsLook, historyLength = 0 } = found ?? {};
+      const { needsLook } = found ?? {};
       const { do: action, children, afterFailure, reason = "", includeOwing } = this.request;
       if (needsLook === "deadLetter" && found?.startedAt === startedAt)
         return await this.#settle(found, call);
-      if (action === "fail" && found?.startedAt === startedAt) return await this.#fail(found, call);
+      if ((action === "complete" || action === "fail") && found?.startedAt === startedAt)
+        return await this.#decide(action, found, call);
       const applies = found !== null && appliesTo(action, found, reader.mismatchOf(name) !== null);
       const parentId =
         applies && action === "fork" ? answeringParent(reader, name, ids) : undefined;
       if (!applies || found?.startedAt !== startedAt || parentId !== undefined) {
         this.#counts.skipped += 1;
         if (parentId !== undefined && !ids.has(parentId)) this.#counts.skippedChildren += 1;
+        const isBlocked = needsLook === "blocked" || needsLook === "definition";
+        if (action === "fork" && !applies && isBlocked) this.#counts.skippedBlocked += 1;
         return;
       }
+      if (action === "retry") return await this.#retry(found, call);
       if (this.#wouldWriteOff(found)) {
         this.#counts.skipped += 1;
         this.#counts.skippedOwing += 1;
         return;
       }
-      const run = client.runAt(name);
       if (action === "fork") {
-        const fork = await run.fork({ queued: true, children, afterFailure });
-        this.#open.add({ ...name, runNumber: fork.runNumber ?? 0, historyLength: 0 });
-      } else if (action === "retry") {
-        await run.retry({ children });
-        // A retry adds one event. A run that is blocked again adds none.
-        this.#open.add({ ...name, historyLength: needsLook === "blocked" ? 0 : historyLength + 1 });
+        const fork = await client.runAt(name).fork({ queued: true, children, afterFailure });
+        const forked = { workflowId, runNumber: fork.runNumber ?? 0, historyLength: 0 };
+        const started = reader.findRun(workflowId, forked.runNumber);
+        this.#open.add({ ...forked, startedAt: started?.startedAt ?? node.asOf().time });
       } else if (action === "dismiss")
         await calls.dismiss(name, reason, node.bounds(), !includeOwing);
       // All runs of the id go, unless one has started since the check.
@@ -203,21 +228,57 @@ export class BulkOperation {
     return needsLook === "failed" && (owes !== undefined || this.#owingIds.has(workflowId));
   }
 
-  /** Fails those parked steps of a run that have the cause. */
-  async #fail(run: RunStatusSummary, { node, client, auditRun }: BulkCall): Promise<void> {
-    const keys = parkedWithCause(node, run, this.request.filter.cause);
-    const handle = client.runAt(run);
-    const results = await Promise.allSettled(keys.map((key) => handle.failStep(key)));
-    // The first failure may end the run, or the saga of the others.
+  /** Retries a run. Its parked steps that have had their effect are retried only on request, and only if they have the cause. */
+  async #retry(run: RunStatusSummary, call: BulkCall): Promise<void> {
+    const { node, client, auditRun } = call;
+    const { workflowId, runNumber, startedAt, needsLook, pendingOperations } = run;
+    const { filter, children, repeatEffects = false } = this.request;
+    const steps = children === undefined ? parkedWithCause(node, run, filter.cause) : [];
+    const withEffect = steps.filter(({ parked }) => parked?.hasEffect);
+    if (!repeatEffects && withEffect.length > 0 && withEffect.length === steps.length) {
+      this.#counts.skipped += 1;
+      this.#counts.skippedEffects += 1;
+      return;
+    }
+    const repeated = repeatEffects ? withEffect : [];
+    const active = node.core.group.reader.state.machine.activeRun(workflowId);
+    const hasOthers = repeated.length === 0 || (active !== undefined && canRetryNow(active));
+    if (hasOthers) await client.runAt({ workflowId, runNumber }).retry({ children });
+    await Promise.all(repeated.map(({ key }) => handleFor(call, run, key).retry({ step: key })));
+    // Each retry adds one event. A run that is blocked again adds none.
+    const retries = repeated.length + (hasOthers ? 1 : 0);
+    const historyLength = needsLook === "blocked" ? 0 : run.historyLength + retries;
+    const others =
+      pendingOperations.filter(({ parked }) => parked?.hasEffect).length - repeated.length;
+    this.#open.add({ workflowId, runNumber, startedAt, historyLength, others });
+    this.#counts.done += 1;
+    auditRun(workflowId, OUTCOMES.retry);
+  }
+
+  /** Completes or fails those parked steps of a run that have the cause. */
+  async #decide(action: "complete" | "fail", run: RunStatusSummary, call: BulkCall): Promise<void> {
+    const { workflowId, runNumber, startedAt, historyLength, pendingOperations } = run;
+    const steps = parkedWithCause(call.node, run, this.request.filter.cause);
+    const results = await Promise.allSettled(
+      steps.map(({ key }) => {
+        const handle = handleFor(call, run, key);
+        return action === "fail" ? handle.failStep(key) : handle.completeStep(key, this.#result);
+      }),
+    );
+    // The first outcome may end the run, or the saga of the others.
     const isDone = results.some(({ status }) => status === "fulfilled");
     if (!isDone && results[0]?.status === "rejected") throw results[0].reason;
     this.#counts[isDone ? "done" : "skipped"] += 1;
-    if (isDone) auditRun(run.workflowId, OUTCOMES.fail);
+    if (!isDone) return;
+    const others = pendingOperations.filter(({ parked }) => parked).length - steps.length;
+    if (action === "complete")
+      this.#open.add({ workflowId, runNumber, startedAt, historyLength, others });
+    call.auditRun(workflowId, OUTCOMES[action]);
   }
 
   /** Retries or discards those dead letters of a run that have the cause. */
   async #settle(run: RunStatusSummary, { node, auditRun }: BulkCall): Promise<void> {
-    const { workflowId, runNumber, workflowName, historyLength } = run;
+    const { workflowId, runNumber, workflowName, startedAt, historyLength } = run;
     const { do: action, filter, children } = this.request;
     const matches = ({ nodeName: step, lastError: error }: DeadLetter): boolean =>
       hasCause({ reason: "deadLetter", workflowName, step, error }, filter.cause);
@@ -231,7 +292,7 @@ export class BulkOperation {
     if (count === 0) return;
     const others = (run.deadLetters?.count ?? 0) - count;
     if (action === "retry")
-      this.#open.add({ ...target, historyLength: historyLength + count, others });
+      this.#open.add({ ...target, startedAt, historyLength: historyLength + count, others });
     auditRun(workflowId, OUTCOMES[action]);
   }
 
@@ -243,19 +304,17 @@ export class BulkOperation {
     const { reader } = node.core.group;
     const failing: ListedName[] = [];
     await node.inSlices(this.#open, (one) => {
-      const run = reader.findRun(one.workflowId, one.runNumber);
+      const run = lastOfChain(reader.state.machine, one);
       if (run?.status === "running") {
-        const hasMoved = run.historyLength > one.historyLength;
-        const { needsLook, deadLetters } = (hasMoved && reader.statusSummary(run)) || {};
-        if (needsLook === "deadLetter" ? (deadLetters?.count ?? 0) > (one.others ?? 0) : needsLook)
-          failing.push({ ...one, startedAt: run.startedAt });
+        const { historyLength, others = 0 } = run.runNumber === one.runNumber ? one : CONTINUED;
+        const summary = run.historyLength > historyLength ? reader.statusSummary(run) : null;
+        if (summary !== null && hasFailedAgain(summary, others)) failing.push(listedName(run));
         return;
       }
       this.#open.delete(one);
       if (run?.status === "completed") this.#counts.completed += 1;
-      else if (run?.status === "failed" || run?.status === "timedOut") {
-        this.#failed.push({ ...one, startedAt: run.startedAt });
-      }
+      else if (run?.status === "failed" || run?.status === "timedOut")
+        this.#failed.push(listedName(run));
     });
     const failed = [...failing];
     await node.inSlices(this.#failed, (one) => {
@@ -277,6 +336,44 @@ export class BulkOperation {
   }
 }
 
+/** Returns the value of a `complete`. @throws as `completeStep` would for each run. */
+function checkedResult({ node, body, view }: BulkCall): unknown {
+  const result = decodeInput(body.value as Value | undefined, "value", view.isExact);
+  const limitBytes = node.core.payloadBytesMax;
+  decodePayload(encodeChecked(result, { field: "value", limitBytes }).payload, "value");
+  return result;
+}
+
+/** Returns a handle for a call on one step. It has a request id of its own, or the calls for a run's other steps would count as repeats. */
+function handleFor({ client, requestId }: BulkCall, run: RunName, key: string): WorkflowRun {
+  const { workflowId, runNumber } = run;
+  const own = requestId && client.forRequest(letterRequestId(requestId, key), workflowId);
+  return (own ?? client).runAt({ workflowId, runNumber });
+}
+
+/** Returns a repaired run, or the last that it has continued as; undefined if that is deleted. */
+function lastOfChain(machine: Machine, repaired: Repaired): RunView | undefined {
+  const { workflowId, runNumber, startedAt } = repaired;
+  // Run numbers are reused once all runs of an id are deleted. The head knows when a chain started, even if its first runs have expired.
+  const since =
+    machine.findRun(workflowId, runNumber)?.startedAt ??
+    readHead(machine.view(), workflowId).chainStartedAt;
+  if (since === undefined || since > startedAt) return undefined;
+  return machine.targetRun({ workflowId, runNumber, follow: true });
+}
+
+/** True if an open run needs attention for more than the `others` that its repair has left. */
+function hasFailedAgain(run: RunStatusSummary, others: number): boolean {
+  const { needsLook, deadLetters, pendingOperations } = run;
+  if (needsLook === "deadLetter") return (deadLetters?.count ?? 0) > others;
+  if (needsLook === "parked") return pendingOperations.filter((one) => one.parked).length > others;
+  return needsLook !== null;
+}
+
+function listedName({ workflowId, runNumber, startedAt }: RunView): ListedName {
+  return { workflowId, runNumber, startedAt };
+}
+
 function appliesTo(
   action: BulkRequest["do"],
   run: RunStatusSummary,
@@ -287,7 +384,7 @@ function appliesTo(
     return (
       status === "running" && ["retrying", "parked", "paused", "blocked"].includes(needsLook ?? "")
     );
-  if (action === "discard" || action === "fail") return false;
+  if (action === "discard" || action === "complete" || action === "fail") return false;
   if (needsLook === "failed") return true;
   if (action === "fork") return isBlockedFork;
   return action === "dismiss" && (owes !== undefined || needsLook === "messages");

@@ -8,6 +8,7 @@ import { runAt } from "../../model/run-query.ts";
 import { runPosition } from "../../model/state/state-keys.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 import type { BulkRequest } from "../../view/causes.ts";
+import { value } from "../base/body-schemas.ts";
 import { afterFailure, childrenChoice, consistency } from "../base/query-schemas.ts";
 import { firstOf, type ListedName } from "../stats/causes.ts";
 import type { BulkOperation } from "./bulk-operations.ts";
@@ -23,16 +24,18 @@ export const causeId: v.GenericSchema<string> = v.pipe(
   v.regex(/^(other|[\da-f]{8}(-[\da-f]{8})?)$/, "Expected the id of a cause"),
 );
 
-const ACTIONS = ["fork", "retry", "fail", "discard", "dismiss", "delete"] as const;
+const ACTIONS = ["fork", "retry", "complete", "fail", "discard", "dismiss", "delete"] as const;
 const bulkBody: v.GenericSchema<unknown, BulkRequest> = v.pipe(
   v.strictObject({
     filter: v.strictObject({ cause: causeId }),
-    do: v.picklist(ACTIONS, "Expected fork, retry, fail, discard, dismiss or delete"),
+    do: v.picklist(ACTIONS, "Expected fork, retry, complete, fail, discard, dismiss or delete"),
     confirmed: v.optional(
       v.strictObject({ count: v.number(), lastFailedAt: v.nullable(v.number()) }),
     ),
     reason: v.optional(v.string()),
     includeOwing: v.optional(v.boolean()),
+    value: v.optional(value),
+    repeatEffects: v.optional(v.boolean()),
     children: childrenChoice,
     afterFailure,
   }),
@@ -43,6 +46,15 @@ const bulkBody: v.GenericSchema<unknown, BulkRequest> = v.pipe(
   v.check(
     (body) => body.do === "fork" || body.afterFailure === undefined,
     "Expected afterFailure only with fork",
+  ),
+  v.check(
+    (body) => body.do === "complete" || body.value === undefined,
+    "Expected value only with complete",
+  ),
+  v.check(
+    (body) =>
+      (body.do === "retry" && body.children === undefined) || body.repeatEffects === undefined,
+    "Expected repeatEffects only with retry, and without children",
   ),
   v.check(
     (body) => body.do === "dismiss" || body.reason === undefined,
@@ -80,7 +92,7 @@ export const causeRoutes: readonly Route[] = [
     path: "/bulk",
     role: "operate",
     summary:
-      "Starts to fork, retry, dismiss or, with role admin, delete all runs of a cause, or to discard its dead letters",
+      "Starts to fork, retry, dismiss or, with role admin, delete all runs of a cause, to complete or fail its parked steps, or to discard its dead letters",
     idempotencyKey: "Id of the request: a repeat within 5 minutes changes no run a second time",
     body: bulkBody,
     answers: { 202: "Bulk" },

@@ -40,6 +40,7 @@ interface Member extends ListedName {
   readonly child: string | null;
   readonly owes: RunSummary["owes"];
   readonly needsChoice?: boolean | undefined;
+  readonly parked?: PendingOperation["parked"];
 }
 
 /** A cause and its runs. */
@@ -277,6 +278,7 @@ function otherMember({ core }: ServedNode, name: RunName): Member | null {
     child: null,
     owes: run.owes,
     needsChoice: reason === "deadLetter" && run.deadLetters?.needsChoice,
+    parked: reason === "parked" ? worst?.parked : undefined,
     error: shortened(run.rootCause ?? ""),
   };
 }
@@ -340,8 +342,12 @@ function keyOf(
   return { step, error, place, key: `${place}\n${constantOf(error)}` };
 }
 
-/** Returns the keys of a run's parked steps that have the cause with this id. */
-export function parkedWithCause({ core }: ServedNode, run: RunStatusSummary, id: string): string[] {
+/** Returns a run's parked steps that have the cause with this id. */
+export function parkedWithCause(
+  { core }: ServedNode,
+  run: RunStatusSummary,
+  id: string,
+): PendingOperation[] {
   const { machine } = core.group.reader.state;
   const { workflowName } = run;
   const hasIt = ({ key, parked }: PendingOperation): boolean => {
@@ -352,7 +358,7 @@ export function parkedWithCause({ core }: ServedNode, run: RunStatusSummary, id:
       hasCause({ reason: "parked", workflowName, step: operationName(key).name, error }, id)
     );
   };
-  return run.pendingOperations.filter(hasIt).map(({ key }) => key);
+  return run.pendingOperations.filter(hasIt);
 }
 
 /** True if an error belongs to the cause with this id, or with this first half of one. */
@@ -382,6 +388,8 @@ function causeOf(group: Group, areHidden: boolean): Cause {
     parents,
     owing: countOwing(runs),
     ...(runs.some(({ needsChoice }) => needsChoice) && { needsChoice: true }),
+    ...(runs.some(({ parked }) => parked?.hasEffect) && { hasEffect: true }),
+    ...(runs.some(({ parked }) => parked?.canComplete === false) && { refusesValue: true }),
     firstFailedAt: isFailed ? group.firstFailedAt : null,
     lastFailedAt: isFailed ? group.lastFailedAt : null,
     newestWorkflowId: newest.workflowId,
