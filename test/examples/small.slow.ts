@@ -315,14 +315,15 @@ test("37: a polling step still has its retry after twelve deployments", async ()
 test("39: the parked steps of a payroll are retried, completed and failed, and none pays twice", async () => {
   const lines = (await example("39-parked-steps.ts")).trim().split("\n");
   expect(lines[0]).toBe("the payroll needs attention: parked");
-  expect(lines.slice(1, 4).sort()).toEqual([
+  expect(lines.slice(1, 5).sort()).toEqual([
     expect.stringMatching(/^complete .*: the bank has its transfer$/),
+    expect.stringMatching(/^complete .*: its result cannot be stored$/),
     expect.stringMatching(/^fail .*the account is closed$/),
     expect.stringMatching(/^retry .*: the receiving bank is back$/),
   ]);
-  expect(lines.slice(4)).toEqual([
-    "transfer to Ada, transfer to Ben, transfer to Cleo, Dev gets a cheque, transfer to Eve",
-    "the bank has made 4 transfers",
+  expect(lines.slice(5)).toEqual([
+    "transfer to Ada, transfer to Ben, transfer to Cleo, Dev gets a cheque, transfer to Eve, transfer to Fay",
+    "the bank has made 5 transfers",
   ]);
 });
 

@@ -19,7 +19,11 @@ export class FulfilOrder implements WorkflowProvider {
 
   readonly workflow = defineWorkflow(
     // A step that keeps failing waits in the dashboard for a retry, so no paid order is dropped.
-    { name: "fulfil-order", version: 1, stepDefaults: { retry: { whenExhausted: "park" } } },
+    {
+      name: "fulfil-order",
+      version: 1,
+      stepDefaults: { retry: { whenExhausted: "park", whenUnstorable: "park" } },
+    },
     async (ctx, order: Order) => {
       const progress = await ctx.replicatedVar("progress", "charging");
       const isPaid = await ctx.step(
