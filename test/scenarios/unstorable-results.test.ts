@@ -168,6 +168,8 @@ plainTest.each<StepOptions>([{ totalTimeout: "1m" }, { semantics: "atMostOnce" }
     const workflow = parking((ctx) => ctx.step("pay", pay, options).catch(codeOf));
     await using runtime = await TestRuntime.open({ workflows: [workflow] });
     const run = await runtime.startWorkflow(workflow);
+    await runtime.sleep("1h");
+    expect(await parkedOf(run)).toEqual([]);
     expect(await run.waitForCompletion(SOON)).toBe("ERR_UNSERIALIZABLE_VALUE");
     expect(await run.describe()).toMatchObject({ needsLook: "parked", leftParked: ["step:pay#0"] });
   },

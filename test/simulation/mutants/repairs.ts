@@ -7,6 +7,7 @@ const parked = (name: string) => ({ file: "test/scenarios/parked-steps", name })
 const decided = (name: string) => ({ file: "test/scenarios/unhandled-verdicts", name });
 const unused = (name: string) => ({ file: "test/scenarios/unused-signals", name });
 const cut = (name: string) => ({ file: "test/scenarios/cut-sagas", name });
+const unstorable = (name: string) => ({ file: "test/scenarios/unstorable-results", name });
 const PASSED_BY = parked("park: not a step with $name");
 
 export const REPAIR_MUTANTS: readonly Mutant[] = [
@@ -46,18 +47,18 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   mutant("parking: a compensation parks", "one failed refund holds up the others", {
     file: PARKING,
     original: "if (undoes !== undefined || settings",
-    replacement: 'if (undoes !== undefined) return "park";\n  if (settings',
+    replacement: "if (undoes !== undefined) return true;\n  if (settings",
     test: parked("park: a compensation gets an operator's value, and does not park itself"),
   }),
-  mutant("parking: an atMostOnce step parks", "Retry all sends a parcel again", {
-    file: "src/workflow/execution/step-options.ts",
-    original: "isAtMostOnce ? ONCE :",
-    replacement: "isAtMostOnce ? { ...policyOf(retry, field), maximumAttempts: 1 } :",
-    test: PASSED_BY,
+  mutant("parking: an atMostOnce step parks", "a retry sends a parcel again", {
+    file: PARKING,
+    original: " || settings.isAtMostOnce)",
+    replacement: ")",
+    test: unstorable("a step with %j fails, and its run reports it even if the error is caught"),
   }),
   mutant("parking: a handler parks by default", "one bad message stops an entity", {
     file: PARKING,
-    original: "!settings.hasOwnExhaustion && handlersAround(operation.scope) > 0",
+    original: "!hasOwnExhaustion && handlersAround(operation.scope) > 0",
     replacement: "handlersAround(operation.scope) < 0",
     test: parked("park: a step in a handler only by its own option"),
   }),
