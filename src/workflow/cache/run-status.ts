@@ -151,6 +151,12 @@ export class RunStatusReader {
     return (this.#slots.get(run)?.executor ?? null) === null;
   }
 
+  /** Returns the operations of a run's function; undefined if it is not cached, or is guessing. */
+  operationsOf(run: RunName): RunExecutor["operations"] | undefined {
+    const executor = this.#slots.get(run)?.executor;
+    return executor?.patches?.isGuessing === true ? undefined : executor?.operations;
+  }
+
   /** Returns the keys of a run's pending operations, if it is cached; otherwise those of its steps in the leader's backlog. */
   pendingKeys(run: RunName): readonly string[] {
     const slot = this.#slots.get(run);
