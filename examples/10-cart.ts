@@ -50,7 +50,7 @@ const cart = defineWorkflow(
       },
     });
     // A cart that nobody comes back to is given up.
-    await ctx.condition(() => receipt !== null, { timeout: "7d" });
+    await ctx.condition(() => receipt !== null, { name: "checkout", timeout: "7d" });
     return receipt;
   },
 );

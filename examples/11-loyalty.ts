@@ -44,7 +44,7 @@ const account = defineWorkflow(
         return scoped.step("voucher", () => `voucher ${state.vouchers} for ${points} points`);
       },
     });
-    await ctx.condition(() => purchases >= PURCHASES_OF_A_RUN);
+    await ctx.condition(() => purchases >= PURCHASES_OF_A_RUN, { name: "purchases" });
     return ctx.continueAsNew(state);
   },
 );

@@ -87,6 +87,7 @@ export type {
   UnconsumedSignal,
   UnhandledMessage,
   WaitingBehind,
+  WaitTimes,
 } from "./api/description.ts";
 /** Events of a runtime. */
 export type {

@@ -379,17 +379,28 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
    * effects.
    * With a timeout, resolves with false if the timeout expires first.
    *
+   * `name` tells an operator what the run waits for. It has 1 to 256 bytes without control characters. It is not stored, so you can add,
+   * change or remove it while runs wait.
+   *
+   * @throws {InvalidArgumentError} for an invalid name or timeout.
    * @example
    * ```ts
    * let approvals = 0;
    * ctx.onSignal("approve", () => {
    *   approvals += 1;
    * });
-   * const isApproved = await ctx.condition(() => approvals >= 2, { timeout: "3d" });
+   * const isApproved = await ctx.condition(() => approvals >= 2, { name: "approval", timeout: "3d" });
    * ```
    */
   condition(predicate: () => boolean): Promise<true>;
-  condition(predicate: () => boolean, options: { timeout: Duration }): Promise<boolean>;
+  condition(
+    predicate: () => boolean,
+    options: { name?: string | undefined; timeout?: undefined },
+  ): Promise<true>;
+  condition(
+    predicate: () => boolean,
+    options: { name?: string | undefined; timeout?: Duration | undefined },
+  ): Promise<boolean>;
   /**
    * Returns whether the run takes a branch that was added to the code later. False for a run that had already passed this point, or was
    * waiting right after it, when the code changed. The first result holds for the whole run.

@@ -152,6 +152,8 @@ export interface PendingOperation {
   readonly key: string;
   /** Kind of the operation, such as `step`. */
   readonly kind: string;
+  /** The `name` of a condition. Only the run's function knows it, so a list has it only while the run is in this node's memory. */
+  readonly name?: string | undefined;
   /** Number of failed attempts; 0 for operations other than steps. */
   readonly attempt: number;
   /** Number of failed attempts that do not count, such as waits and attempts that `close()` has aborted. Absent if all count. */
@@ -166,6 +168,17 @@ export interface PendingOperation {
   readonly label?: string | undefined;
   /** Present while the step is parked. */
   readonly parked?: ParkedStep | undefined;
+}
+
+/** When a sleep, a condition, or a wait for a signal or a promise began and ended. Times are in ms since 1970. */
+export interface WaitTimes {
+  /** Operation key, such as `condition#0`. */
+  readonly key: string;
+  /** The `name` of a condition. */
+  readonly name?: string | undefined;
+  readonly startedAt: number;
+  /** The event with which it ended. Absent if it is open, or was open when the run ended. */
+  readonly end?: { readonly time: number; readonly index: number } | undefined;
 }
 
 /** A step that has run out of attempts and waits for an operator. */

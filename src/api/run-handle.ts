@@ -322,7 +322,7 @@ export class RunHandle {
     });
     const { service, callTimeoutMs } = this.#dependencies;
     const bounds = readBounds("describe", checked, callTimeoutMs);
-    const { summary, ...details } = await service.describe(this.#target, bounds);
+    const { summary, waits: _waits, ...details } = await service.describe(this.#target, bounds);
     const values: [string, unknown][] = [];
     for (const [name, stored] of details.variables) {
       if (Symbol.asyncIterator in stored) {

@@ -18,7 +18,13 @@ import type { CountRequest } from "../model/run-tally.ts";
 import type { Attribute } from "../model/state/attribute.ts";
 import type { RunName } from "../model/state/state-keys.ts";
 import type { StoredVariable } from "../model/variable-value.ts";
-import type { HistoryEvent, LookCounts, RunDescription, RunSummary } from "./description.ts";
+import type {
+  HistoryEvent,
+  LookCounts,
+  RunDescription,
+  RunSummary,
+  WaitTimes,
+} from "./description.ts";
 import type { StepQueueDescription } from "./queue-handle.ts";
 
 /** Timeout and abort signal of a call. */
@@ -182,6 +188,8 @@ export interface DescribedRun
   readonly variables: ReadonlyMap<string, StoredVariable>;
   readonly attributes: Uint8Array | null;
   readonly memo: Uint8Array | null;
+  /** The waits of an active run, for the server's timeline. */
+  readonly waits?: readonly WaitTimes[] | undefined;
 }
 
 /** An operator's decision on the step with this key or name. */

@@ -326,6 +326,7 @@ export class RemoteService implements api.WorkflowService {
       ({
         key,
         kind,
+        name,
         attempt,
         uncountedAttempts,
         nextAttemptAt,
@@ -336,6 +337,7 @@ export class RemoteService implements api.WorkflowService {
       }) => ({
         key,
         kind,
+        ...(name && { name }),
         attempt,
         ...(uncountedAttempts && { uncountedAttempts }),
         nextAttemptAt,

@@ -22,6 +22,21 @@ export async function signals(run: RunOf<typeof order>): Promise<void> {
   await run.signal("paid");
 }
 
+export const conditions = defineWorkflow(
+  { name: "conditions", version: 1 },
+  async (ctx, timeout?: number) => {
+    (await ctx.condition(() => true, { name: "trial" })) satisfies true;
+    (await ctx.condition(() => true, { name: undefined, timeout: undefined })) satisfies true;
+    // @ts-expect-error a timeout may expire
+    (await ctx.condition(() => true, { name: "trial", timeout: "14d" })) satisfies true;
+    // @ts-expect-error so may one that is optional
+    (await ctx.condition(() => true, { timeout })) satisfies true;
+    (await ctx.condition(() => true, { name: "trial", timeout })) satisfies boolean;
+    // @ts-expect-error a name is a text
+    await ctx.condition(() => true, { name: 1 });
+  },
+);
+
 export async function loadedSize(): Promise<number> {
   return (await loadConfig()).payloadBytesMax ?? 1;
 }

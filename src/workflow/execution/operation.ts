@@ -246,6 +246,8 @@ interface FailedAttempts {
 }
 
 const PREPARED_BYTES_MAX = 64 * 1024;
+/** The key of a `ctx.condition`. It does not contain the name, so that a name can change while runs wait. */
+const CONDITION_KEY = /(?:^|\/)condition#\d+$/;
 
 /** A proposed payload with the copy that was decoded from its bytes. */
 export interface Prepared {
@@ -333,6 +335,11 @@ export class Operation {
     const { work, counted } = this;
     const followsSource = work.type === "step" && work.mayHaveRun === true && attempt > 1;
     return followsSource && !this.hasFailedAttempt ? { ...counted, attemptsBefore: 1 } : counted;
+  }
+
+  /** The `name` that was passed to `ctx.condition`; undefined without one, and for other operations. */
+  get conditionName(): string | undefined {
+    return this.name !== "condition" && CONDITION_KEY.test(this.key) ? this.name : undefined;
   }
 
   get hasFailedAttempt(): boolean {

@@ -11,7 +11,11 @@ import {
   InvalidArgumentError,
   QueryFailedError,
 } from "../../../errors/index.ts";
-import { decodePayload, encodeChecked } from "../../../model/values/payload-codec.ts";
+import {
+  decodePayload,
+  encodeChecked,
+  encodePayload,
+} from "../../../model/values/payload-codec.ts";
 import type { CopyBudget } from "../../../util/lazy-copy.ts";
 import { SmallMap } from "../../../util/small-map.ts";
 import type { RunExecutor } from "../executor.ts";
@@ -19,6 +23,7 @@ import { payloadLimit } from "../executor-owner.ts";
 import type { Scope } from "../scope.ts";
 import type { ContextHost } from "./context-host.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
+import { waitTimesOf } from "./wait-times.ts";
 
 interface QueryHandler {
   /** The scope that registered it. The handler is removed when the scope ends. */
@@ -41,6 +46,9 @@ export interface Question {
  * cannot be mistaken for a result, because no payload is empty.
  */
 export const QUERY_NEXT_RUN: Uint8Array = new Uint8Array(0);
+
+/** Name of the query that every run answers with its `WaitTimes`. */
+export const WAIT_TIMES_QUERY = "raftwork:waitTimes";
 
 /** The query handlers of one run on this node. */
 export class Queries {
@@ -118,6 +126,8 @@ export function answerQuery(
   mayWait = false,
 ): Uint8Array {
   const { name, input, follow = false } = question;
+  if (name === WAIT_TIMES_QUERY)
+    return encodePayload(waitTimesOf(executor.operations), { field: name, limitBytes: Infinity });
   const { workflowId } = executor.run;
   const waits = mayWait && !executor.pause.defersEvents;
   // A run that continues as new defers messages for the next run, so its own answer would miss messages that were already accepted.

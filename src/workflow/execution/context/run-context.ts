@@ -51,7 +51,14 @@ import { runSaga, type SagaRun } from "./saga.ts";
 import { checkConcurrency, copyItems, runMap, runScope, scopeBounds } from "./scope-and-map.ts";
 import { assertFunction, ScopeOperations, timerMs } from "./scope-operations.ts";
 import { checkUpdateHandler, handleUpdates, type UpdateFunctions } from "./updates.ts";
-import { checkSignalHandler, handleSignals, waitForCondition, waitForSignal } from "./waits.ts";
+import {
+  type ConditionOptions,
+  checkSignalHandler,
+  handleSignals,
+  sleep,
+  waitForCondition,
+  waitForSignal,
+} from "./waits.ts";
 
 /** No method has more than four parameters. */
 type Method = (this: unknown, ...args: [unknown, unknown, unknown, unknown]) => unknown;
@@ -192,10 +199,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   sleep(duration: Duration): Promise<void> {
     this.#executor.enter("ctx.sleep()");
     const durationMs = timerMs(this.#executor, duration, "ctx.sleep: duration");
-    return this.#calls.create("sleep", {
-      name: "sleep",
-      work: { type: "timer", due: { durationMs } },
-    }).promise as Promise<void>;
+    return sleep(this.#calls, { durationMs });
   }
 
   sleepUntil(time: Date | number): Promise<void> {
@@ -210,15 +214,15 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
         found: describeValue(input),
       });
     }
-    return this.#calls.create("sleep", {
-      name: "sleep",
-      work: { type: "timer", due: { deadlineMs } },
-    }).promise as Promise<void>;
+    return sleep(this.#calls, { deadlineMs });
   }
 
-  condition(predicate: () => boolean): Promise<true>;
-  condition(predicate: () => boolean, options: { timeout: Duration }): Promise<boolean>;
-  condition(predicate: () => boolean, options?: { timeout: Duration }): Promise<boolean> {
+  condition(
+    predicate: () => boolean,
+    options?: ConditionOptions & { timeout?: undefined },
+  ): Promise<true>;
+  condition(predicate: () => boolean, options: ConditionOptions): Promise<boolean>;
+  condition(predicate: () => boolean, options?: ConditionOptions): Promise<boolean> {
     this.#executor.enter("ctx.condition()");
     return waitForCondition(this.#calls, predicate, options);
   }

@@ -1,11 +1,11 @@
-/** Waits for signals and for conditions on local state, and registration of signal handlers. */
+/** Sleeps, waits for signals and for conditions on local state, and registration of signal handlers. */
 
 import { types } from "node:util";
 import type { SignalHandler } from "../../../api/context.ts";
 import { optionsObject } from "../../../api/options.ts";
 import { InvalidArgumentError } from "../../../errors/index.ts";
 import { assertWellFormed, SCHEDULE_WORKFLOW } from "../../../model/base/names.ts";
-import type { Signal, Update } from "../../../model/commands/command.ts";
+import type { Signal, TimerSet, Update } from "../../../model/commands/command.ts";
 import { decodePayload } from "../../../model/values/payload-codec.ts";
 import type { Duration } from "../../../util/duration.ts";
 import { NEVER, Operation, type OperationWork } from "../operation.ts";
@@ -20,6 +20,13 @@ import {
   type ScopeOperations,
   waitWork,
 } from "./scope-operations.ts";
+import { waitEnded } from "./wait-times.ts";
+
+/** Options of `ctx.condition`. */
+export interface ConditionOptions {
+  readonly name?: string | undefined;
+  readonly timeout?: Duration | undefined;
+}
 
 /**
  * Implements `ctx.condition`. A predicate that already holds needs no operation, but takes its number, so that later keys stay the same.
@@ -27,11 +34,16 @@ import {
 export function waitForCondition(
   calls: ScopeOperations,
   predicate: () => boolean,
-  options: { timeout: Duration } | undefined,
+  options: ConditionOptions | undefined,
 ): Promise<boolean> {
   const { executor, scope } = calls;
   assertFunction(predicate, "ctx.condition: predicate");
-  const work = conditionWork(executor, options);
+  const known = ["timeout", "name"];
+  const { name = "condition", timeout } = optionsObject("ctx.condition: options", options, {
+    known,
+  });
+  assertWellFormed(name, "ctx.condition: options.name");
+  const work = conditionWork(executor, timeout === undefined ? undefined : { timeout });
   if (executor.state === "dropped") return NEVER;
   if (scope.cancelledBy === null) {
     const answer = executor.evaluate(predicate);
@@ -45,8 +57,8 @@ export function waitForCondition(
       return trackUnder(executor.call.rules, settled);
     }
   }
-  const hooks = { fired: () => false };
-  const operation = calls.create("condition", { name: "condition", work, hooks });
+  const hooks = { fired: () => false, settled: (wait: Operation) => waitEnded(executor, wait) };
+  const operation = calls.create("condition", { name, work, hooks });
   executor.conditions.add(operation, predicate);
   executor.continuation.waitStarted();
   return operation.promise as Promise<boolean>;
@@ -65,6 +77,13 @@ function conditionWork(
   if (run.workflowName !== SCHEDULE_WORKFLOW || work.type !== "timer") return work;
   if (!("durationMs" in work.due)) return work;
   return { type: "timer", due: { deadlineMs: Math.ceil(events.now + work.due.durationMs) } };
+}
+
+/** Implements `ctx.sleep` and `ctx.sleepUntil`. */
+export function sleep(calls: ScopeOperations, due: TimerSet["due"]): Promise<void> {
+  const hooks = { settled: (wait: Operation) => waitEnded(calls.executor, wait) };
+  const operation = calls.create("sleep", { name: "sleep", work: { type: "timer", due }, hooks });
+  return operation.promise as Promise<void>;
 }
 
 /** Implements `ctx.waitForSignal`. Resolves with the signal's payload, or with undefined after the timeout. */
@@ -89,8 +108,11 @@ export function waitForSignal<P>(
   // Any pending operation may be put in a `Promise.race` with this wait. Track their listeners, to notice when the wait has lost and must
   // not consume a signal.
   if (!signals.hasOpenWait) executor.operations.trackPending(executor.call.rules);
-  const hooks = { settled: (wait: Operation) => signals.waitSettled(wait) };
-  const operation = calls.create(base, { name, work, hooks });
+  const settled = (wait: Operation): void => {
+    signals.waitSettled(wait);
+    waitEnded(executor, wait);
+  };
+  const operation = calls.create(base, { name, work, hooks: { settled } });
   if (!operation.isSettled) {
     signals.wait(name, operation);
     executor.continuation.waitStarted();
