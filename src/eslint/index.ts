@@ -145,8 +145,10 @@ function clockInCondition(source: Source, comparison: Node): string | undefined 
   const greater = sign === ">" || sign === "<" ? child(comparison, side[sign]) : undefined;
   if (contextMethod(source, child(greater, "left") ?? greater) !== "now") return undefined;
   const call = callAround(comparison);
-  if (contextMethod(source, call) !== "condition" || call?.arguments?.length !== 1)
-    return undefined;
+  if (contextMethod(source, call) !== "condition") return undefined;
+  const options = call?.arguments?.[1];
+  const hasNoTimeout = options?.properties?.every((one) => child(one, "key")?.name === "name");
+  if (options !== undefined && hasNoTimeout !== true) return undefined;
   return "Time alone does not wake a condition. Give it a `timeout`, or use `ctx.sleepUntil`.";
 }
 
