@@ -17,6 +17,7 @@ import type {
   RunSummary,
   ScheduleDescription,
   ScheduledRun,
+  WaitTimes,
 } from "../api/description.ts";
 import type { InboxCounts } from "../api/inbox.ts";
 import type { RunMatch } from "../util/search-text.ts";
@@ -236,6 +237,8 @@ export interface RunAnswer extends RunRow, Omit<RunDescription, "group"> {
   readonly asOf: AsOf;
   /** All pending operations. */
   readonly pendingOperations: readonly PendingOperationAnswer[];
+  /** Only with `?shape=true`: the open waits, and the last 100 ended ones whose start or name the history does not tell. */
+  readonly waits?: readonly WaitTimes[] | undefined;
   /** Time spent in a start delay, debounce or queue before executing; up to `asOf.time` if the run is still waiting. */
   readonly waitMs: number;
   /** Time from the end of that wait to the end of the run, or to `asOf.time`. */
@@ -264,7 +267,7 @@ export interface RunAnswer extends RunRow, Omit<RunDescription, "group"> {
   readonly parent: ForkedRun | null;
   /** The parent and up to 15 runs above it, outermost first. */
   readonly ancestors: readonly ForkedRun[];
-  /** At most 50 children: first those that failed or keep failing, then those that have not reported their end. */
+  /** At most 50 children: first the open ones that need attention, then the failed ones, then those that have not reported their end. */
   readonly children: readonly ChildAnswer[];
   /** Number of all children, including those that are no longer stored. */
   readonly childCount: number;

@@ -120,13 +120,15 @@ function placed(all: readonly Piece[], { width, fold }: AxisSize): Segment[] {
 
 /** Places the labels. Fold lengths have priority over times, because a time can be inferred from its neighbours. */
 function figuresOf(segments: readonly Segment[], from: number, size: AxisSize): Figure[] {
-  const figures: Figure[] = [{ at: 0, text: "0", isLength: false }];
+  const figures: Figure[] = [];
   for (const { isFolded, at, width, ...span } of segments) {
     const middle = at + width / 2;
-    const last = figures.at(-1)?.at ?? 0;
+    const last = figures.at(-1)?.at ?? -Infinity;
     if (!isFolded || width < size.figure / 3 || middle - last < size.figure / 2) continue;
     figures.push({ at: middle, text: lengthText(span.to - span.from), isLength: true });
   }
+  if ((figures[0]?.at ?? Infinity) >= size.figure / 2)
+    figures.unshift({ at: 0, text: "0", isLength: false });
   const open = segments.filter(({ isFolded, width }) => !isFolded && width > 0);
   const msPerWidth = Math.min(...open.map((one) => (one.to - one.from) / one.width));
   const step = msPerWidth > 0 && msPerWidth < Infinity ? stepOf(msPerWidth * size.figure) : null;

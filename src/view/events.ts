@@ -17,7 +17,7 @@ const TEXTS: Readonly<Record<string, string>> = {
 
 const UNCOUNTED = { waiting: "asked to wait", interrupted: "was interrupted" } as const;
 
-/** Describes an event. `config` is the configuration of a graph node, the input of a tool, or the id of a child. */
+/** Describes an event. `config` is the configuration of a graph node, the input of a tool, the id of a child, or the name of a condition. */
 export function eventText(event: ShownEvent, config = ""): string {
   const { type, key, value } = event;
   if (type === "Signal") return `signal ${key ?? ""}`;

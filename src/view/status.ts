@@ -88,6 +88,27 @@ export function debtText(
   return `${owing === run ? "This run" : `Its child ${owing.workflowId}`} ${DEBTS[owing.owes]}.`;
 }
 
+/** Number of children that the status of their parent names. */
+const CHILDREN_NAMED_MAX = 3;
+
+/** Returns the first children that need attention, and a line that counts the others; "" if there are no others. */
+export function troubledChildren<T extends Pick<RunSummary, "needsLook">>(run: {
+  readonly status: RunSummary["status"];
+  readonly children: readonly T[];
+  readonly childCount: number;
+}): { readonly named: T[]; readonly others: string } {
+  const { status, children, childCount } = run;
+  // A failed run already names the child that caused its failure.
+  const all = children.filter(
+    ({ needsLook }) => needsLook !== null && !(needsLook === "failed" && status === "failed"),
+  );
+  const more = all.length - CHILDREN_NAMED_MAX;
+  // The server lists these children first, and has left out some if they fill its list.
+  const least = childCount > children.length && children.at(-1)?.needsLook ? "at least " : "";
+  const others = more > 0 ? `and ${least}${more} more ${more === 1 ? "child" : "children"}` : "";
+  return { named: all.slice(0, CHILDREN_NAMED_MAX), others };
+}
+
 const STEP_WAITS: Readonly<Record<StepWait, string>> = {
   queue: "its queue has no capacity",
   worker: "no node has capacity",
@@ -399,7 +420,7 @@ function workText(steps: readonly PendingOperation[]): string {
     : `Running ${first} and ${steps.length - 1} more`;
 }
 
-/** Priority for naming one of several waits: external events come before those that happen by themselves. */
+/** Priority for naming one of several waits: external events come before those that happen by themselves. A named condition precedes all. */
 const WAITS = ["signal", "promise", "child", "condition", "sleep", "canStart"];
 
 function leftText(until: number | null, now: number): string {
@@ -408,7 +429,8 @@ function leftText(until: number | null, now: number): string {
 }
 
 function waitText(operations: readonly PendingOperation[], now: number): string {
-  const rank = ({ kind }: PendingOperation): number => {
+  const rank = ({ kind, name }: PendingOperation): number => {
+    if (name !== undefined) return -1;
     const at = WAITS.indexOf(kind);
     return at < 0 ? WAITS.length : at;
   };
@@ -422,7 +444,7 @@ function waitText(operations: readonly PendingOperation[], now: number): string 
   const what =
     first.kind === "canStart" ? first.kind : kind === name ? `a ${kind}` : `${kind} ${name}`;
   const others = operations.length === 1 ? "" : ` and ${operations.length - 1} more`;
-  return kind === "sleep" ? `Sleeping${left}` : `Waiting for ${what}${others}${left}`;
+  return kind === "sleep" ? `Sleeping${left}` : `Waiting for ${first.name ?? what}${others}${left}`;
 }
 
 /** Says why a graph node waits, such as `waits for signal verdict`. */

@@ -2,9 +2,10 @@
  * Turns the history of a run into rows of bars: steps, failed attempts and waits. It is pure, so that the page and the CLI draw the same
  * timeline.
  *
- * A history records the start and end of a step, but only the end of a wait. A wait is drawn from the last earlier event in its own or an
- * enclosing scope, which is when the function reached it.
+ * A history records the start and end of a step, but at most the end of a wait. The run's function reports the rest (`waits`). A wait
+ * that it does not report is drawn from the last earlier event in its own or an enclosing scope.
  */
+import type { WaitTimes } from "../api/description.ts";
 import { isEngineKey } from "../model/base/operation-key.ts";
 import type { ShownEvent } from "./events.ts";
 import { joined, packLanes, type Span } from "./lanes.ts";
@@ -54,6 +55,7 @@ export interface TimelineSource {
   readonly closedAt: number | null;
   readonly events: readonly ShownEvent[];
   readonly pendingOperations: readonly ShownOperation[];
+  readonly waits?: readonly WaitTimes[] | undefined;
   /** True while the cluster is held, and no step starts. */
   readonly isHeld?: true | undefined;
   readonly children?: readonly TimelineChild[] | undefined;
@@ -105,6 +107,7 @@ export function timelineOf(
     closedAt,
     events: allEvents,
     pendingOperations,
+    waits = [],
     isHeld,
     children = [],
   }: TimelineSource,
@@ -112,8 +115,9 @@ export function timelineOf(
 ): Timeline {
   const events = ownTimes(allEvents, startedAt);
   const to = Math.max(closedAt ?? now, startedAt, events.at(-1)?.time ?? 0);
-  const drawing = new Drawing(startedAt);
+  const drawing = new Drawing(startedAt, waits);
   for (const event of events) drawing.add(event);
+  drawing.addWaits(to);
   const pending = isHeld
     ? pendingOperations.map((one) => ({ ...one, startedAt: null }))
     : pendingOperations;
@@ -174,23 +178,51 @@ class Drawing {
   /** Start times of the updates in progress, by key. */
   readonly #updates = new Map<string, number>();
   readonly #updateCounts = new Map<string, number>();
+  /** The waits that the function has reported, by key. */
+  readonly #waits: ReadonlyMap<string, WaitTimes>;
+  /** The same waits by the index of the event with which they ended. */
+  readonly #ends = new Map<number, WaitTimes[]>();
+  readonly #conditions: readonly WaitTimes[];
 
-  constructor(startedAt: number) {
+  constructor(startedAt: number, waits: readonly WaitTimes[]) {
     this.#startedAt = startedAt;
+    this.#waits = new Map(waits.map((wait) => [wait.key, wait]));
+    this.#conditions = waits.filter(({ key }) => operationName(key).kind === "condition");
+    for (const wait of waits) {
+      if (wait.end)
+        this.#ends.set(wait.end.index, [...(this.#ends.get(wait.end.index) ?? []), wait]);
+    }
   }
 
   add(event: ShownEvent): void {
-    const { type, key, time } = event;
+    const { type, key, time, index } = event;
+    // The function starts when its start delay or its wait in a queue ends.
+    if (type === "Admit" || key === "$start") this.#recordEvent("", time);
     if (key === null) return;
     if (type === "Signal") this.#addSignal(event, key);
     else if (type === "Update") this.#startUpdate(key, time);
-    else if (!isEngineKey(key)) this.#addOperation(event, key);
+    else if (!isEngineKey(key) && !this.#waits.has(key)) this.#addOperation(event, key);
+    for (const wait of this.#ends.get(index) ?? [])
+      this.#recordEvent(operationName(wait.key).path, time);
+  }
+
+  /** Adds the reported waits. Those that have not ended reach to `last`. */
+  addWaits(last: number): void {
+    for (const { key, name, startedAt, end } of this.#waits.values()) {
+      const own = operationName(key);
+      const { bars } = this.#operation({ ...own, name: name ?? own.name }, key);
+      // The waits that a fork has replayed took none of its time.
+      const to = Math.max(this.#startedAt, end?.time ?? last);
+      const from = Math.min(to, Math.max(this.#startedAt, startedAt));
+      bars.push({ from, to, look: "wait", index: end?.index ?? null });
+    }
   }
 
   /** Adds the pending operations and the updates in progress. */
   addOpen(operations: readonly ShownOperation[], now: number): void {
     for (const operation of operations) {
-      if (!isEngineKey(operation.key)) this.#addPending(operation, now);
+      const { key } = operation;
+      if (!isEngineKey(key) && !this.#waits.has(key)) this.#addPending(operation, now);
     }
     for (const [key, from] of this.#updates) {
       const { bars } = this.#operation(operationName(key), key);
@@ -214,10 +246,11 @@ class Drawing {
     return rows.sort((one, other) => (one.bars[0]?.from ?? 0) - (other.bars[0]?.from ?? 0));
   }
 
-  #addPending({ key, kind, attempt, nextAttemptAt, startedAt }: ShownOperation, now: number): void {
+  #addPending(operation: ShownOperation, now: number): void {
+    const { key, kind, attempt, nextAttemptAt, startedAt } = operation;
     if (hasNoRow(kind)) return;
     const name = operationName(key);
-    const { bars } = this.#operation(name, key);
+    const { bars } = this.#operation({ ...name, name: operation.name ?? name.name }, key);
     const from = Math.min(now, bars.at(-1)?.to ?? this.#lastBefore(name.path));
     if (kind !== "step" || (startedAt === null && attempt === 0)) {
       bars.push({ from, to: now, look: "wait", index: null });
@@ -249,16 +282,27 @@ class Drawing {
       const look = (type === "StepAttemptFailed" || hasFailed) && !uncounted ? "failed" : "work";
       bars.push({ from, to: time, look, index });
     } else {
-      bars.push({ from: this.#lastBefore(path), to: time, look: "wait", index });
+      // The wait for a child begins with the event of its start.
+      const from = bars.at(-1)?.to ?? this.#lastBefore(path);
+      bars.push({ from, to: time, look: "wait", index });
     }
     this.#recordEvent(path, time);
   }
 
   #addSignal({ time, index }: ShownEvent, name: string): void {
-    const from = this.#lastBefore("");
-    const { bars } = this.#operation({ name, scopes: [] }, index);
-    bars.push({ from, to: time, look: "wait", index, isSignal: true });
+    const before = this.#lastBefore("");
     this.#recordEvent("", time);
+    const isOwn = ({ key }: WaitTimes): boolean => {
+      const wait = operationName(key);
+      return wait.kind === "signal" && wait.name === name;
+    };
+    if (this.#ends.get(index)?.some(isOwn)) return;
+    // A signal that arrives while the run waits for a condition is an instant.
+    const isInstant = this.#conditions.some(
+      ({ startedAt, end }) => startedAt < time && index <= (end?.index ?? index),
+    );
+    const { bars } = this.#operation({ name, scopes: [] }, index);
+    bars.push({ from: isInstant ? time : before, to: time, look: "wait", index, isSignal: true });
   }
 
   #startUpdate(name: string, time: number): void {

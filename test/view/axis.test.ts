@@ -21,6 +21,11 @@ describe("a time axis", () => {
     expect(axis.figures.find(({ isLength }) => isLength)?.text).toBe("10 d");
   });
 
+  test("labels a fold at the very start with its length", () => {
+    const { figures } = axisOf({ from: 0, to: 54_000 }, [{ from: 53_000, to: 54_000 }], size);
+    expect(figures[0]).toMatchObject({ text: "53 s", isLength: true });
+  });
+
   test("does not fold when no step ran, or when the idle periods are short", () => {
     expect(axisOf({ from: 0, to: 1e9 }, [], size).segments).toHaveLength(1);
     const busy = [

@@ -110,6 +110,39 @@ describe("rows", () => {
     expect(text(draw(events, 100)).at(-1)).toBe("a / sleep: wait 10-100 @0");
   });
 
+  test("the wait for a child starts with the child, whatever happens meanwhile", () => {
+    const events = history(
+      { type: "Sent", key: "child:invoice#0", time: 10 },
+      { key: "step:x#0", startedAt: 10, time: 50 },
+      { type: "ChildEnded", key: "child:invoice#0", time: 100 },
+    );
+    expect(text(draw(events, 100))).toContain("invoice: wait 0-10 @0, wait 10-100 @0");
+  });
+
+  test.each([{ type: "Admit" }, { type: "TimerFired", key: "$start" }])(
+    "the first wait of a run starts when the function does, after $type",
+    (start) => {
+      const events = history(
+        { ...start, time: 40 },
+        { type: "TimerFired", key: "sleep#0", time: 100 },
+      );
+      expect(text(draw(events, 100))).toEqual(["sleep: wait 40-100 @0"]);
+    },
+  );
+
+  test("waits that a fork has replayed take none of its time", () => {
+    const events = history({ type: "TimerFired", key: "condition#0", time: 40 });
+    const waits = [
+      { key: "condition#0", name: "trial", startedAt: 0, end: { time: 40, index: 1 } },
+      { key: "condition#1", name: "dunning", startedAt: 40 },
+    ];
+    const source = { startedAt: 1000, closedAt: null, events, pendingOperations: [], waits };
+    expect(text(timelineOf(source, 1030))).toEqual([
+      "trial: wait 1000-1000 @0",
+      "dunning: wait 1000-1030 @0",
+    ]);
+  });
+
   test("a signal ends a wait, and is an instant if a step is running", () => {
     const idle = history({ type: "Signal", key: "go", time: 100 });
     expect(text(draw(idle, 100))).toEqual(["go: wait 0-100 @0"]);

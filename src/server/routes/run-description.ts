@@ -1,6 +1,6 @@
 /** Builds the answer of `GET /runs/{id}`. */
 
-import type { DeadLetter, GraphWait, JsonObject } from "../../api/description.ts";
+import type { DeadLetter, GraphWait, JsonObject, WaitTimes } from "../../api/description.ts";
 import type { RunTarget } from "../../api/service.ts";
 import { RaftworkError, WorkflowNotFoundError } from "../../errors/index.ts";
 import { stepWaitsOf } from "../../graph/graph-run.ts";
@@ -17,15 +17,21 @@ import type { RunView } from "../../machine/machine.ts";
 import { streamsOf } from "../../machine/streams.ts";
 import { APPROVALS_VARIABLE, GRAPH_QUERIES, isGraph } from "../../model/base/names.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";
-import type { Failure } from "../../model/commands/command.ts";
+import type { Command, Failure } from "../../model/commands/command.ts";
 import { STREAM_CODEC, streamKey } from "../../model/commands/stream-commands.ts";
 import { failureOf } from "../../model/failure.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import { readValue } from "../../model/state/state-rows.ts";
-import { decodeWithoutTypes, isUndefinedPayload } from "../../model/values/payload-codec.ts";
+import {
+  decodePayload,
+  decodeWithoutTypes,
+  encodePayload,
+  isUndefinedPayload,
+} from "../../model/values/payload-codec.ts";
 import { JoinedList, type StoredVariable, splitPayload } from "../../model/variable-value.ts";
 import { worstFirst } from "../../view/status.ts";
 import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
+import { WAIT_TIMES_QUERY } from "../../workflow/execution/context/queries.ts";
 import type { ServedNode } from "../base/served-node.ts";
 import type { JsonText, LazyBody } from "../base/streaming.ts";
 import { ApprovalSearch, approvalsIn, messagesOfRun, withApprovals } from "../reads/questions.ts";
@@ -39,6 +45,14 @@ const REPORT_MS = 1000;
 /** A step has a usual duration after this many attempts. */
 const USUAL_AFTER_ATTEMPTS = 3;
 const STREAMS_MAX = 100;
+/** The events that end a wait. */
+const WAIT_ENDS: ReadonlySet<Command["type"]> = new Set([
+  "TimerFired",
+  "Signal",
+  "Update",
+  "PromiseSettled",
+  "Cancel",
+]);
 
 type Call = RouteCall<{ valueBytesMax?: number | undefined; shape: boolean }, unknown>;
 
@@ -47,8 +61,12 @@ export async function describeRun(call: Call, target: RunTarget): Promise<LazyBo
   const { node, view } = call;
   const { valueBytesMax } = call.query;
   const family = new Children(node);
-  const described = await node.describe(target, family.visit);
-  const { summary, pendingOperations, variables, attributes, memo, ...others } = described;
+  let hasWaited = false;
+  const described = await node.describe(target, (event) => {
+    family.visit(event);
+    hasWaited ||= WAIT_ENDS.has(event.command.type);
+  });
+  const { summary, pendingOperations, variables, attributes, memo, waits, ...others } = described;
   const { reader } = node.core.group;
   const run = reader.state.machine.findRun(summary.workflowId, summary.runNumber);
   if (run === undefined) throw new WorkflowNotFoundError(target);
@@ -88,6 +106,11 @@ export async function describeRun(call: Call, target: RunTarget): Promise<LazyBo
     ...known,
     children: await withShapes(call, await new ApprovalSearch(node, view).addTo(children)),
     childCount,
+    ...(call.query.shape &&
+      definition !== undefined &&
+      !known.isGraph && {
+        waits: summary.status === "running" || !hasWaited ? waits : await pastWaits(node, run),
+      }),
     ...((known.isGraph || row.deadLetters) && (await graphOf(call, row, pending))),
     ...(await messagesOfRun(node, status)),
   };
@@ -158,6 +181,25 @@ async function graphOf(
   } catch (error) {
     // The run is blocked or has not started, which its status says.
     if (error instanceof RaftworkError) return {};
+    throw error;
+  }
+}
+
+/** Replays an ended run in memory, as a query does, and returns its waits. Returns none if no code fits its history any more. */
+async function pastWaits(node: ServedNode, run: RunView): Promise<readonly WaitTimes[]> {
+  // Such a run may have been ended because its function never yields, and a replay would hold this node too.
+  if (run.status === "terminated" || run.status === "timedOut") return [];
+  const name = WAIT_TIMES_QUERY;
+  const input = encodePayload(null, { field: name, limitBytes: Infinity });
+  try {
+    const answer = await node.core.group.queries.queryRun(
+      run,
+      { type: "query", name, input },
+      REPORT_MS,
+    );
+    return decodePayload(answer, name) as WaitTimes[];
+  } catch (error) {
+    if (error instanceof RaftworkError) return [];
     throw error;
   }
 }

@@ -66,27 +66,29 @@ export class Children {
 
   /** Describes the children of the run whose events have been visited. */
   async describe(run: RunView): Promise<Pick<RunAnswer, "children" | "childCount">> {
-    const { machine } = this.#node.core.group.reader.state;
+    const { reader } = this.#node.core.group;
+    const { machine } = reader.state;
     for (const { key, child } of machine.pendingOperations(run)) {
       if (child === undefined) continue;
       const known = this.#children.get(key) ?? { key, runNumber: child.runNumber, startedAt: null };
       known.openId = child.workflowId;
       this.#children.set(key, known);
     }
-    const { retrying, exhausted, parked } = machine.troubled;
-    const failing: Child[] = [];
+    let needsAttention: ((workflowId: string) => boolean) | undefined;
+    const stuck: Child[] = [];
+    const failed: Child[] = [];
     const open: Child[] = [];
     const ended: Child[] = [];
     for (const child of this.#children.values()) {
-      const active = child.openId === undefined ? undefined : machine.activeRun(child.openId);
-      const status = child.end?.status;
-      const isStuck =
-        active !== undefined && [retrying, exhausted, parked].some((runs) => runs.has(active));
-      if (isStuck || status === "failed" || status === "timedOut") failing.push(child);
+      const { openId, end } = child;
+      const status = end?.status;
+      if (openId !== undefined && (needsAttention ??= reader.attentionTest())(openId))
+        stuck.push(child);
+      else if (status === "failed" || status === "timedOut") failed.push(child);
       else (status === undefined ? open : ended).push(child);
     }
     const found: Pick<ChildAnswer, "workflowId" | "runNumber" | "key" | "isCancelRequested">[] = [];
-    for (const child of failing.concat(open, ended).slice(0, CHILDREN_MAX)) {
+    for (const child of stuck.concat(failed, open, ended).slice(0, CHILDREN_MAX)) {
       const { workflowId, runNumber = 0 } = (await this.#find(run, child)) ?? {};
       const active = child.openId === undefined ? undefined : machine.activeRun(child.openId);
       const state = active && { isCancelRequested: active.cancelRequested };

@@ -1,0 +1,153 @@
+// Goal: an operator sees what an entity waits for and since when, and that its child needs attention. Method: a real node and its server.
+import { defineWorkflow, WorkflowRuntime } from "raftwork";
+import { connect } from "raftwork/client";
+import { type HistoryAnswer, type RunAnswer, type RunsAnswer, serve } from "raftwork/server";
+import { expect, test } from "vitest";
+import { troubledChildren } from "../../src/view/status.ts";
+import { timelineOf } from "../../src/view/timeline.ts";
+import { temporaryDirectory } from "../support/directories.ts";
+import { EVENTUALLY } from "../support/waiting.ts";
+import { got, openServed, type Served } from "./support/served.ts";
+
+let calls = 0;
+const subscription = defineWorkflow({ name: "subscription", version: 1 }, async (ctx) => {
+  calls += 1;
+  let isPaid = false;
+  ctx.onSignal("plan", (scoped) => scoped.step("save", () => {}));
+  ctx.onSignal("paid", () => {
+    isPaid = true;
+  });
+  void ctx.sleep("30d");
+  await ctx.condition(() => isPaid, { name: "trial", timeout: "14d" });
+  await ctx.waitForSignal("end");
+});
+
+test("a list has the name of a cached run and loads no other; a description and a client always have it", async () => {
+  const options = {
+    dataDir: temporaryDirectory(),
+    workflows: [subscription],
+    logLevel: "silent",
+  } as const;
+  const listed = async (url: string) => (await got<RunsAnswer>(`${url}api/v1/runs`)).body.runs;
+  const named = [{ standing: "Waiting for trial and 1 more, 14 d left" }];
+  {
+    await using runtime = await WorkflowRuntime.open(options);
+    const { url } = await serve(runtime, { port: 0 });
+    await runtime.startWorkflow(subscription, undefined, { workflowId: "ada" });
+    await expect.poll(() => listed(url), EVENTUALLY).toMatchObject(named);
+  }
+  await using runtime = await WorkflowRuntime.open({ ...options, idleEviction: "50ms" });
+  const { url } = await serve(runtime, { port: 0 });
+  await runtime.getRun("ada").describe();
+  const unnamed = [{ isEvicted: true, standing: "Waiting for a condition and 1 more, 14 d left" }];
+  await expect.poll(() => listed(url), EVENTUALLY).toMatchObject(unnamed);
+  const before = calls;
+  expect(await listed(url)).toMatchObject(unnamed);
+  expect(calls).toBe(before);
+  expect([(await got(`${url}api/v1/runs/ada`)).body]).toMatchObject(named);
+  await using client = connect({ urls: url });
+  const { pendingOperations } = await client.getRun("ada").describe();
+  expect(pendingOperations.map(({ name }) => name)).toEqual([undefined, "trial"]);
+});
+
+/** Sends a signal in a later millisecond than the run's last event, and waits until the history has `length` events. */
+async function send({ runtime }: Served, name: string, length: number): Promise<void> {
+  const run = runtime.getRun("ada");
+  const now = Date.now();
+  await expect.poll(Date.now, { interval: 2 }).toBeGreaterThan(now + 2);
+  await run.signal(name);
+  await expect.poll(async () => (await run.describe()).historyLength, EVENTUALLY).toBe(length);
+}
+
+/** Returns the waits of the timeline as `name from-to`, with the indexes of the last events at those times. */
+async function drawn(served: Served): Promise<string[]> {
+  const run = (await served.get<RunAnswer>("/runs/ada?shape=true")).body;
+  const { events } = (await served.get<HistoryAnswer>("/runs/ada/history")).body;
+  const now = run.asOf.time + 1000;
+  const at = (time: number) =>
+    time === now ? "now" : events.find((one) => one.time === time)?.index;
+  return timelineOf({ ...run, events }, now)
+    .rows.filter(({ name }) => name !== "plan / save")
+    .flatMap(({ name, bars }) => bars.map(({ from, to }) => `${name} ${at(from)}-${at(to)}`))
+    .sort();
+}
+
+test("a wait is drawn from its start whatever arrives meanwhile: while it is open, after it, and after the run", async () => {
+  await using served = await openServed([subscription]);
+  await served.runtime.startWorkflow(subscription, undefined, { workflowId: "ada" });
+  await send(served, "plan", 3);
+  expect(await drawn(served)).toEqual(["plan 1-1", "sleep 0-now", "trial 0-now"]);
+  await send(served, "paid", 4);
+  await send(served, "plan", 6);
+  expect(await drawn(served)).toEqual(
+    expect.arrayContaining(["end 3-now", "paid 3-3", "sleep 0-now", "trial 0-3"]),
+  );
+  await send(served, "end", 8);
+  const ended = await drawn(served);
+  expect(ended.filter((bar) => /^(end|trial)/.test(bar))).toEqual(["end 3-6", "trial 0-3"]);
+});
+
+test("a terminated run is not replayed for its timeline, and no ended run is for a plain description", async () => {
+  await using served = await openServed([subscription]);
+  for (const workflowId of ["ada", "bob"]) {
+    const run = await served.runtime.startWorkflow(subscription, undefined, { workflowId });
+    await run.signal("paid");
+    await (workflowId === "ada"
+      ? run.terminate()
+      : run.signal("end").then(() => run.waitForCompletion()));
+  }
+  const before = calls;
+  expect((await served.get("/runs/ada?shape=true")).body).toMatchObject({ waits: [] });
+  expect((await served.get("/runs/bob")).body).not.toHaveProperty("waits");
+  expect(calls).toBe(before);
+});
+
+test("an ended run whose code has changed is still described, and a run keeps its last 100 waits", async () => {
+  let step = "first";
+  const looping = defineWorkflow({ name: "looping", version: 1 }, async (ctx) => {
+    await ctx.step(step, () => {});
+    const scopes = Array.from({ length: 120 }, (_, at) => at);
+    await Promise.all(
+      scopes.map((at) => ctx.condition(() => false, { name: `${at}`, timeout: 1 })),
+    );
+  });
+  await using served = await openServed([looping]);
+  for (const workflowId of ["ada", "bob"])
+    await served.runtime.runWorkflow(looping, undefined, { workflowId });
+  expect((await served.get<RunAnswer>("/runs/ada?shape=true")).body.waits).toHaveLength(100);
+  step = "second";
+  expect((await served.get("/runs/bob?shape=true")).body).toMatchObject({
+    status: "completed",
+    waits: [],
+  });
+});
+
+test.each(["blocked", "definition"] as const)(
+  "a child with the reason %s is named before 60 healthy and 60 failed ones",
+  async (reason) => {
+    const child = defineWorkflow({ name: "child", version: 1 }, async (ctx, kind: string) => {
+      if (kind === "fails") throw new Error("declined");
+      if (kind === "blocked") await new Promise(() => {});
+      if (kind === "definition") return ctx.continueAsNew(kind, { version: 2 });
+      return ctx.sleep("1d");
+    });
+    const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
+      const kinds = [...Array(60).fill("fails"), ...Array(60).fill("sleeps"), reason];
+      await Promise.all(
+        kinds.map((kind, at) => ctx.startChild(child, kind, { workflowId: `c-${at}` })),
+      );
+      await ctx.sleep("1d");
+    });
+    await using served = await openServed([parent, child]);
+    await served.runtime.startWorkflow(parent, undefined, { workflowId: "ada" });
+    const troubled = async () => troubledChildren((await served.get<RunAnswer>("/runs/ada")).body);
+    await expect.poll(troubled, EVENTUALLY).toMatchObject({
+      named: [
+        { workflowId: "c-120", needsLook: reason },
+        { needsLook: "failed" },
+        { needsLook: "failed" },
+      ],
+      others: "and at least 47 more children",
+    });
+  },
+);
