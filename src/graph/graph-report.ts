@@ -203,9 +203,10 @@ function waitsOf({ items, joins, support, isRefused }: Reported): GraphWait[] {
         null,
       );
   }
-  for (const { key, work } of support.pending()) {
+  for (const { key, work, conditionName } of support.pending()) {
     if (work.type === "step") continue;
-    const { kind, name, scopes } = operationName(key);
+    const { kind, name: own, scopes } = operationName(key);
+    const name = conditionName ?? own;
     const nodeName = scopes[0]?.name ?? "";
     if (WAIT_KINDS.has(kind) && running.has(nodeName))
       add(nodeName, kind, name === kind ? [] : [name], null);

@@ -168,6 +168,27 @@ test("each waiting node says why, and the interpreter's waits do not show", asyn
   }
 });
 
+test("a flow node shows the name of its condition", async () => {
+  const named = defineGraph({
+    name: "named",
+    version: 1,
+    start: "review",
+    nodes: {
+      review: {
+        flow: async (ctx) => ({ data: await ctx.condition(() => false, { name: "quorum" }) }),
+      },
+    },
+  });
+  await using served = await openServed([named]);
+  await served.runtime.startWorkflow(named, { initialState: {} }, { workflowId: "a" });
+  await expect
+    .poll(() => runOf(served, "a"))
+    .toMatchObject({
+      standing: "Waiting for quorum",
+      graph: { waits: [{ nodeName: "review", waitsFor: "condition", names: ["quorum"] }] },
+    });
+});
+
 test("a run of registered nodes shows its waits and dead letters", async () => {
   await using served = await openServed([]);
   const { graph } = served.runtime;
