@@ -13,6 +13,7 @@ import {
   graphWaitText,
   owedTexts,
   summarizeStatus,
+  troubledChildren,
 } from "../view/status.ts";
 import { type BarKind, type Timeline, type TimelineRow, timelineOf } from "../view/timeline.ts";
 import type { VariableRow } from "../view/variables.ts";
@@ -100,6 +101,12 @@ function detailLines(run: RunAnswer, screen: Screen): string[] {
     .filter(({ isLibrary }) => !isLibrary)
     .map(({ name, file, line }) => `    at ${file}:${line}${name === "" ? "" : ` (${name})`}`);
   if (origin !== null) lines.push(`  Caused by ${origin.workflowId} run ${origin.runNumber}`);
+  const { named, others } = troubledChildren(run);
+  for (const child of named)
+    lines.push(
+      `  Child ${child.workflowId} needs attention: ${briefOf(summarizeStatus(child, asOf.time))}`,
+    );
+  if (others !== "") lines.push(`  ${others}`);
   lines.push(...[...forkTexts(run), ...owedTexts(run)].map((text) => `  ${text}`));
   for (const { text, heartbeat } of runningSteps(run.pendingOperations, asOf.time)) {
     lines.push(`  ${text}`, ...(heartbeat === null ? [] : [`    ${heartbeat}`]));
@@ -245,7 +252,8 @@ function figureLine({ figures }: Axis, width: number): string {
   let line = "";
   for (const { at, text, isLength } of figures) {
     const shown = isLength ? `~${text}` : text;
-    const from = Math.round(isLength ? at - shown.length / 2 : at);
+    const centred = Math.max(0, Math.min(at - shown.length / 2, width - shown.length));
+    const from = Math.round(isLength ? centred : at);
     if (from < line.length + (line === "" ? 0 : 1) || from + shown.length > width) continue;
     line = line.padEnd(from) + shown;
   }

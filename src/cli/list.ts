@@ -11,7 +11,7 @@ import { CommandError, EXIT } from "./command-error.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { type Frame, jsonLines, Screen, type Style, writeIds } from "./screen.ts";
 import { suggestName } from "./suggestions.ts";
-import { type Cell, tableLines } from "./table.ts";
+import { type Cell, type Heading, tableLines } from "./table.ts";
 
 /** Flags that filter runs. */
 export interface SelectionFlags {
@@ -36,9 +36,14 @@ export interface ListFlags extends ServerFlags, OutputFlags, SelectionFlags {
 
 /** Maximum number of runs per request. */
 const PAGE = 1000;
-const HEADINGS = ["WORKFLOW ID", "WORKFLOW", "STATUS", "STARTED", "DETAILS"].map((name) => ({
-  name,
-}));
+const HEADINGS: readonly Heading[] = [
+  { name: "WORKFLOW ID" },
+  { name: "WORKFLOW" },
+  { name: "STATUS" },
+  { name: "RUN", isFigure: true },
+  { name: "STARTED" },
+  { name: "DETAILS" },
+];
 const MATCH_HEADINGS = HEADINGS.toSpliced(-1, 0, { name: "FOUND IN" });
 const STYLES: Readonly<Record<Mark, Style>> = {
   works: "plain",
@@ -156,6 +161,7 @@ function rowOf(run: RunRow, now: number): Cell[] {
     run.workflowId,
     `${run.workflowName}@${run.workflowVersion}`,
     { text: run.status, style: STYLES[standing.mark] },
+    `${run.runNumber}`,
     `${lengthText(now - run.startedAt)} ago`,
     ...(match === undefined
       ? []

@@ -32,7 +32,7 @@ function drawn(width: number): string {
 test("steps, failed attempts, delays, waits and variables share one axis", () => {
   expect(drawn(80)).toMatchInlineSnapshot(`
     "
-                       0               2 s            4 s             6 s
+                       0               2 s            4 s             6 s    ~60 min
     status             |received──────|日本へ
     charge             ████████████████
     pick / reserve x2                 █████████████
@@ -46,7 +46,7 @@ test("a narrow terminal gets a drawing that fits", () => {
   const lines = drawn(44);
   expect(lines).toMatchInlineSnapshot(`
     "
-                       0             5 s
+                       0             5 s ~60 min
     status             |rec…|日本へ
     charge             █████
     pick / reserve x2       █████

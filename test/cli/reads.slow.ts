@@ -29,6 +29,11 @@ const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
   });
 });
 
+const entity = defineWorkflow({ name: "entity", version: 1 }, async (ctx, month: number) => {
+  await ctx.condition(() => month === 1, { name: "dunning" });
+  return ctx.continueAsNew(month + 1);
+});
+
 let served: Served;
 let shell: Shell;
 beforeAll(async () => {
@@ -76,5 +81,18 @@ test("raftwork describe shows the running step and the children, without their t
     .toMatch(/transfer has run for .+ on /);
   expect(text).toContain(': stage\\u001b[2J "waits \\u009b2J"');
   expect(text).toMatch(/^child\\u202e +1 +No\\u001b\[31m luck$/im);
+  expect(text).toMatch(/^ +Child child\\u202e needs attention: No\\u001b\[31m luck$/im);
   expect(text).not.toMatch(/[^\P{Cc}\n]/u);
+});
+
+test("raftwork list tells the runs of an entity apart, and says what it waits for", async () => {
+  served.runtime.registerWorkflow(entity);
+  const run = await served.runtime.startWorkflow(entity, 1, { workflowId: "ada" });
+  onTestFinished(() => run.terminate());
+  await expect
+    .poll(() => run.describe(), EVENTUALLY)
+    .toMatchObject({ runNumber: 2, pendingOperations: [{ name: "dunning" }] });
+  const text = await shell.run("raftwork list --workflow entity@1");
+  expect(text).toMatch(/^ada +entity@1 +running +2 .* Waiting for dunning$/m);
+  expect(text).toMatch(/^ada +entity@1 +continuedAsNew +1 /m);
 });
