@@ -1,5 +1,6 @@
 // Goal: a person on call reads and changes an entity, and sees what it contains as text. Method:
 // the tasks of tasks.ts.
+import { setTimeout as delay } from "node:timers/promises";
 import { defineWorkflow, query, update } from "raftwork";
 import { expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
@@ -24,7 +25,20 @@ const echo = defineWorkflow(
   },
 );
 
-const shop = useShop([account, echo]);
+const invoice = defineWorkflow({ name: "invoice", version: 1 }, async (ctx) => {
+  const retry = { maximumAttempts: 1, whenExhausted: "park" } as const;
+  await ctx.step("send", () => Promise.reject(new Error(HTML)), { retry });
+});
+
+const subscription = defineWorkflow({ name: "subscription", version: 1 }, async (ctx) => {
+  // A step must take some time, or the axis has nothing to set its gaps against.
+  await ctx.step("charge", () => delay(20));
+  await ctx.condition(() => false, { name: "trial", timeout: 1 });
+  await ctx.startChild(invoice, undefined, { workflowId: `invoice-of-${ctx.workflowId}` });
+  await ctx.condition(() => false, { name: HTML });
+});
+
+const shop = useShop([account, echo, invoice, subscription]);
 
 async function start(workflow: string, workflowId: string): Promise<string> {
   await shop.runtime.startWorkflow(workflow, -190, { workflowId, metadata: { "<b>": HTML } });
@@ -62,6 +76,28 @@ task(
       `<b>${JSON.stringify(HTML)}`,
     ]);
     expect(await page.locator("img").count()).toBe(0);
+  },
+);
+
+task(
+  shop,
+  "see what a subscription waits for, and open its child that needs attention",
+  { clicks: 1, gateWidth: 390, prepare: (round) => start("subscription", `subscription-${round}`) },
+  async ({ page, round, click, checkAccess }) => {
+    await page.locator(".status-banner", { hasText: `Waiting for ${HTML} and 1 more` }).waitFor();
+    const timeline = page.getByRole("region", { name: "Timeline" });
+    for (const name of ["trial", HTML]) await timeline.getByRole("button", { name }).waitFor();
+    await page.getByText("condition trial timed out").waitFor();
+    const labels = timeline.getByRole("list", { name: "Time axis" }).getByRole("listitem");
+    await labels.getByText("gap").first().waitFor();
+    const kinds = (await labels.allTextContents()).map((text) => /^(\w+) \d/.exec(text)?.[1]);
+    expect(new Set(kinds)).toEqual(new Set(["at", "gap"]));
+    const troubled = page.getByRole("region", { name: "Children that need attention" });
+    await troubled.getByText(`Error: ${HTML}`).waitFor();
+    expect(await page.locator("img").count()).toBe(0);
+    await checkAccess();
+    await click(troubled.getByRole("link"));
+    await page.getByRole("heading", { name: `invoice-of-subscription-${round}` }).waitFor();
   },
 );
 

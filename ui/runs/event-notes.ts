@@ -1,4 +1,4 @@
-/** Texts of the open run's events, with what only other data can add: ids of children, inputs of tools, configs of graph nodes. */
+/** Texts of the open run's events, with what only other data can add: ids of children, names of conditions, inputs of tools, configs of graph nodes. */
 import { computed } from "@preact/signals";
 import type { HistoryEventAnswer } from "../../src/http/answers.ts";
 import { eventText } from "../../src/view/events.ts";
@@ -27,7 +27,11 @@ export function textOfEvent(event: HistoryEventAnswer): string {
     return `${action[1]} ${typeof id === "string" ? id : "a node"}${choice}`;
   }
   const child = run.value?.children.find((one) => one.key === key);
-  return eventText(event, child?.workflowId ?? toolInputs.value.get(key ?? "") ?? configOf(key));
+  const wait = type === "TimerFired" ? run.value?.waits?.find((one) => one.key === key) : undefined;
+  return eventText(
+    event,
+    child?.workflowId ?? wait?.name ?? toolInputs.value.get(key ?? "") ?? configOf(key),
+  );
 }
 
 /**

@@ -1,10 +1,11 @@
 /** The open run: its status, timeline, variables and history. */
 
+import { Fragment } from "preact";
 import type { RunAnswer } from "../../src/http/answers.ts";
 import { tokensText } from "../../src/view/events.ts";
 import { lengthText } from "../../src/view/format.ts";
 import { runningSteps } from "../../src/view/running-steps.ts";
-import { forkTexts, owedTexts, summarizeStatus } from "../../src/view/status.ts";
+import { forkTexts, owedTexts, summarizeStatus, troubledChildren } from "../../src/view/status.ts";
 import { address, follow, linkTo, runAddress } from "../app/address.ts";
 import { now } from "../app/clock.ts";
 import { mayOperate } from "../app/live.ts";
@@ -58,6 +59,7 @@ function Run({ run: open }: { readonly run: RunAnswer }) {
         <Actions run={open} />
       </header>
       <StatusBanner run={open} />
+      <TroubledChildren run={open} />
       <ParkedSteps key={`parked ${rowKey(open)}`} run={open} />
       <GraphWaits key={`waits ${rowKey(open)}`} run={open} />
       {isGraph.value && <GraphView key={rowKey(open)} />}
@@ -190,6 +192,35 @@ function Duration({ run: open }: { readonly run: RunAnswer }) {
       for {lengthText(durationMs)}
       {waitMs > 0 && !isWaiting && ` (wait ${lengthText(waitMs)}, execution ${executed})`}
     </>
+  );
+}
+
+/** The children that need attention, each with its status and error. */
+function TroubledChildren({ run: open }: { readonly run: RunAnswer }) {
+  const { named, others } = troubledChildren(open);
+  if (named.length === 0) return null;
+  return (
+    <section class="status-banner look" aria-label="Children that need attention">
+      {named.map((child) => {
+        const { text, cause } = summarizeStatus(child, now.value);
+        const target = runAddress(child);
+        return (
+          <Fragment key={rowKey(child)}>
+            <StatusIcon mark="look" />
+            <p>
+              Child{" "}
+              <a href={linkTo(target)} onClick={follow(target)}>
+                {child.workflowId}
+              </a>{" "}
+              needs attention
+            </p>
+            <span>{text}</span>
+            {cause !== null && <code>{cause}</code>}
+          </Fragment>
+        );
+      })}
+      {others !== "" && <span class="origin">{others}</span>}
+    </section>
   );
 }
 

@@ -100,21 +100,24 @@ export function TimelineView() {
   );
 }
 
+/** The labels of the axis. A time stands on a tick, and the length of a gap on a tab above its fold. */
 function Figures({ axis }: { readonly axis: Axis }) {
   const last = axis.segments.at(-1);
   const end = last === undefined ? 0 : last.at + last.width;
+  const fold = axis.segments.find(({ isFolded }) => isFolded)?.width ?? 0;
   return (
-    <>
+    <ol aria-label="Time axis" style={{ "--fold": `${fold}px` }}>
       {axis.figures.map(({ at, text, isLength }) => (
-        <span
+        <li
           key={`${text}${at}`}
-          class={isLength ? "length" : at >= end ? "end" : undefined}
+          class={isLength ? "gap" : at === 0 ? "time start" : at >= end ? "time end" : "time"}
           style={{ left: `${at}px` }}
         >
+          {isLength ? <small>gap </small> : <span class="visually-hidden">at </span>}
           {text}
-        </span>
+        </li>
       ))}
-    </>
+    </ol>
   );
 }
 
@@ -241,7 +244,7 @@ function Rows({
   const { axis, depth } = scale;
   const below = { ...scale, depth: depth + 1 };
   const hidden = of.childCount - of.children.length;
-  // The server lists the failed children first, which matters only if it omits others.
+  // The server lists the children that need attention first, which matters only if it omits others.
   const children =
     hidden > 0
       ? of.children
@@ -312,9 +315,12 @@ function Child({ child, scale }: { readonly child: ChildAnswer; readonly scale: 
   const isExpanded = useSignal(false);
   const status = summarizeStatus(child, scale.end);
   const target = runAddress(child);
+  const row = childRow(child, scale.end);
+  // An inherited child may have worked before this run began.
+  const bars = row.bars.filter(({ to, look }) => look === "wait" || to >= scale.axis.timeAt(0));
   return (
     <>
-      <IndentedRow row={childRow(child, scale.end)} scale={scale}>
+      <IndentedRow row={{ ...row, bars }} scale={scale}>
         <button
           type="button"
           aria-label={`Steps of ${child.workflowId}`}
