@@ -122,6 +122,24 @@ test("an ended run whose code has changed is still described, and a run keeps it
   });
 });
 
+test("a child that is kept across continueAsNew needs attention in the run that started it and in the next", async () => {
+  const invoice = defineWorkflow({ name: "invoice", version: 1 }, async (ctx) => {
+    const retry = { maximumAttempts: 1, whenExhausted: "park" } as const;
+    await ctx.step("send", () => Promise.reject(new Error("refused")), { retry });
+  });
+  const monthly = defineWorkflow({ name: "monthly", version: 1 }, async (ctx, month: number) => {
+    if (month > 1) return ctx.sleep("30d");
+    await ctx.startChild(invoice, undefined, { workflowId: "may", keepOnContinueAsNew: true });
+    return ctx.continueAsNew(month + 1);
+  });
+  await using served = await openServed([monthly, invoice]);
+  await served.runtime.startWorkflow(monthly, 1, { workflowId: "ada" });
+  const parked = { children: [{ workflowId: "may", needsLook: "parked" }] };
+  const described = async (query: string) => (await served.get(`/runs/ada${query}`)).body;
+  await expect.poll(() => described(""), EVENTUALLY).toMatchObject({ runNumber: 2, ...parked });
+  expect(await described("?run=1")).toMatchObject(parked);
+});
+
 test.each(["blocked", "definition"] as const)(
   "a child with the reason %s is named before 60 healthy and 60 failed ones",
   async (reason) => {

@@ -147,8 +147,14 @@ export class Children {
       const request = listRequest(filter, { limit: SEARCHED.runs, cursor });
       const page = await node.core.group.calls.list(request, node.local().bounds());
       for (const listed of page.runs) {
-        const parent = parentOf(node.core.group.reader, listed);
-        if (parent?.workflowId === run.workflowId) ids.set(parent.key, listed.workflowId);
+        const { reader } = node.core.group;
+        const stored = reader.findRun(listed.workflowId, listed.runNumber);
+        // A child that has passed to a later run has another key there than in its start.
+        for (const parent of [
+          parentOf(reader, listed),
+          stored && reader.history.linksOf(stored).parent,
+        ])
+          if (parent?.workflowId === run.workflowId) ids.set(parent.key, listed.workflowId);
       }
       if (page.nextCursor === null) break;
       cursor = page.nextCursor;
