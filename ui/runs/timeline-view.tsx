@@ -278,7 +278,9 @@ function Rows({
       {childrenOf()}
       {hidden > 0 && (
         <p class="hint">
-          {hidden.toLocaleString("en")} more children of {of.workflowId} are not shown.
+          {hidden === 1
+            ? `1 more child of ${of.workflowId} is not shown.`
+            : `${hidden.toLocaleString("en")} more children of ${of.workflowId} are not shown.`}
         </p>
       )}
     </>
