@@ -379,8 +379,8 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
    * effects.
    * With a timeout, resolves with false if the timeout expires first.
    *
-   * `name` tells an operator what the run waits for. It has 1 to 256 bytes without control characters. It is not stored, so you can add,
-   * change or remove it while runs wait.
+   * `name` tells an operator what the run waits for. It has 1 to 256 bytes without control characters. It is not in the history, so you can
+   * add, change or remove it while runs wait.
    *
    * @throws {InvalidArgumentError} for an invalid name or timeout.
    * @example

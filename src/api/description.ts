@@ -24,7 +24,8 @@ export type RunStatus =
  *
  * - `failed`: it has failed, was not dismissed, and no later run of its workflow id has started.
  * - `definition`: no node has its workflow registered, or the leader has lacked it for a minute.
- * - `blocked`: its function cannot continue on the node that answers.
+ * - `blocked`: its function cannot continue on the node that answers, or it is blocked in the leader's sample of the sleeping runs.
+ * - `diverges`: it is in that sample, and would go another way with the leader's code.
  * - `paused`: a step with `whenExhausted: "pause"` has exhausted its attempts.
  * - `parked`: a step with `whenExhausted: "park"` has exhausted its attempts; or it has ended with `leftParked`, and none of `failed`,
  *   `compensation` and `saga` applies.
@@ -45,6 +46,7 @@ export type LookReason =
   | "messages"
   | "definition"
   | "blocked"
+  | "diverges"
   | "paused"
   | "parked"
   | "retrying"
@@ -152,7 +154,7 @@ export interface PendingOperation {
   readonly key: string;
   /** Kind of the operation, such as `step`. */
   readonly kind: string;
-  /** The `name` of a condition. Only the run's function knows it, so a list has it only while the run is in this node's memory. */
+  /** The `name` of a condition. A run that is not in this node's memory has the name with which it was suspended. */
   readonly name?: string | undefined;
   /** Number of failed attempts; 0 for operations other than steps. */
   readonly attempt: number;

@@ -6,6 +6,7 @@ import {
   bulkOutcomes,
   bulkTitle,
   causeDebts,
+  causeNotes,
   causePlace,
   causeState,
   causeTitle,
@@ -41,7 +42,7 @@ export async function causes(flags: ServerFlags & OutputFlags): Promise<void> {
     const answer = await client.request<CausesAnswer>("/causes");
     if (flags.json) return { lines: jsonLines(answer.causes) };
     const advice = answer.causes.filter(({ hasEffect }) => hasEffect).flatMap(effectAdvice);
-    const notes = [...advice, ...answer.bulk.map(bulkLine)];
+    const notes = [...notesOf(answer.causes), ...advice, ...answer.bulk.map(bulkLine)];
     if (answer.causes.length === 0) return { lines: [], notes: [summary([]), ...notes] };
     return { lines: causeLines(answer.causes, screen), notes };
   }, flags.watch);
@@ -76,6 +77,7 @@ export async function overview(): Promise<boolean> {
   writeLines([
     screen.paint("strong", summary(all)),
     ...(first === undefined ? [] : ["", ...causeLines(all.slice(0, OVERVIEW_CAUSES), screen)]),
+    ...notesOf(all.slice(0, OVERVIEW_CAUSES)),
     "",
     ...hints.map(
       ([command = "", text = ""]) =>
@@ -187,6 +189,10 @@ function summary(all: readonly CauseAnswer[]): string {
   if (runs === 0) return "No runs need attention.";
   const need = runs === 1 ? "1 run needs" : `${runs} runs need`;
   return `${need} attention, for ${all.length === 1 ? "1 cause" : `${all.length} causes`}:`;
+}
+
+function notesOf(all: readonly CauseAnswer[]): string[] {
+  return all.flatMap((cause) => causeNotes(cause).map((note) => oneLine(`${cause.id}: ${note}`)));
 }
 
 function causeLines(all: readonly CauseAnswer[], screen: Screen): string[] {

@@ -227,7 +227,7 @@ async function forkCause(cause: string, flags: ForkFlags): Promise<void> {
   if (runs === 0 && !preview.skippedChildren) {
     const { causes } = await client.request<CausesAnswer>("/causes");
     const reason = causes.find(({ id }) => id.startsWith(cause))?.reason;
-    const isBlocked = reason === "blocked" || reason === "definition";
+    const isBlocked = reason === "blocked" || reason === "diverges" || reason === "definition";
     const advice = isBlocked ? `. ${BLOCKED_ADVICE}` : "; see raftwork causes";
     throw new CommandError(`No runs of the cause ${cause} can be forked${advice}`, EXIT.notFound);
   }

@@ -5,16 +5,9 @@ import { GRAPH_QUERIES } from "../model/base/names.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { type Axis, axisOf } from "../view/axis.ts";
 import { valueText } from "../view/format.ts";
+import { behindText, forkTexts, owedTexts, troubledChildren } from "../view/run-notes.ts";
 import { runningSteps } from "../view/running-steps.ts";
-import {
-  behindText,
-  briefOf,
-  forkTexts,
-  graphWaitText,
-  owedTexts,
-  summarizeStatus,
-  troubledChildren,
-} from "../view/status.ts";
+import { briefOf, graphWaitText, summarizeStatus } from "../view/status.ts";
 import { type BarKind, type Timeline, type TimelineRow, timelineOf } from "../view/timeline.ts";
 import type { VariableRow } from "../view/variables.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";

@@ -121,6 +121,7 @@ async function nodeRun(client: ApiClient, name: RunName): Promise<SourceRun | nu
       recorded: keysOf(recorded),
       uncancelled: keysOf(run.children.filter((child) => child.isCancelRequested === false)),
       isComplete,
+      suspendedThrough: run.isSuspended ? run.historyLength - 1 : null,
     };
   } catch (error) {
     if (error instanceof CommandError && error.exitCode === EXIT.notFound) return null;

@@ -449,6 +449,7 @@ export class RemoteService implements api.WorkflowService {
       history: 0,
       saga: 0,
       stalled: 0,
+      diverges: 0,
     };
     return Object.assign(newer, counts);
   }

@@ -155,7 +155,7 @@ export interface RunRow extends Omit<RunSummary, "group" | "leaderNodeId"> {
   readonly approvals?: readonly ApprovalAnswer[] | undefined;
   /** Present on a running run while the cluster is held: none of its steps starts. */
   readonly isHeld?: true | undefined;
-  /** Present on a running run that is not in this node's memory: `pendingOperations` omits its waits that have no timeout. */
+  /** Present on a running run that is not in this node's memory: `pendingOperations` omits its waits that have neither a timeout nor a name. */
   readonly isEvicted?: true | undefined;
   /** The newest fork of a run that has failed or timed out; absent for all other runs. */
   readonly resumedAs?: ForkedRun | undefined;
@@ -237,6 +237,8 @@ export interface RunAnswer extends RunRow, Omit<RunDescription, "group"> {
   readonly asOf: AsOf;
   /** All pending operations. */
   readonly pendingOperations: readonly PendingOperationAnswer[];
+  /** Present on a run that sleeps and was not loaded for this answer, as on a node without its code. It had no step to start. */
+  readonly isSuspended?: true | undefined;
   /** Only with `?shape=true`: the open waits, and the last 100 ended ones whose start or name the history does not tell. */
   readonly waits?: readonly WaitTimes[] | undefined;
   /** Time spent in a start delay, debounce or queue before executing; up to `asOf.time` if the run is still waiting. */

@@ -1,5 +1,6 @@
 /** Causes and bulk operations: their types in the HTTP API, and the wording that the page and the CLI share. */
 import type { LookReason, RunSummary } from "../api/description.ts";
+import { type DivergedTimes, timesNote } from "./divergence.ts";
 
 /** Runs that need attention for the same reason. The cause `other` stands for all beyond the 200 largest, and has only a count. */
 export interface CauseAnswer {
@@ -23,6 +24,10 @@ export interface CauseAnswer {
   readonly hasEffect?: boolean | undefined;
   /** True if it has parked steps that cannot be completed, such as model calls. */
   readonly refusesValue?: boolean | undefined;
+  /** The values of `ctx.now()` at which its runs have left their histories, or would; absent if none has such a time. */
+  readonly divergedAt?: DivergedTimes | undefined;
+  /** If it has runs of the leader's sample of the sleeping runs: a sentence that says how many others may be affected. */
+  readonly sampleNote?: string | undefined;
   /** Null unless the runs have failed. */
   readonly firstFailedAt: number | null;
   readonly lastFailedAt: number | null;
@@ -98,6 +103,7 @@ const REASONS = {
   stalled: "stalling a queue",
   paused: "paused, out of attempts",
   blocked: "blocked",
+  diverges: "sleeping",
   definition: "workflow not registered",
   schedule: "blocking a schedule",
 } as const;
@@ -142,6 +148,11 @@ export function owingText(owing: Partial<Owing> = {}): string {
 /** Returns what the runs of a cause owe, unless that is the cause itself. */
 export function causeDebts({ reason, owing }: CauseAnswer): string {
   return reason === "failed" || reason === null ? owingText(owing) : "";
+}
+
+/** Returns what an operator must know of a cause whose runs do not fit the code: that they are a sample, and their times. */
+export function causeNotes({ sampleNote, divergedAt }: CauseAnswer): string[] {
+  return [sampleNote, divergedAt && timesNote(divergedAt)].filter((note) => note !== undefined);
 }
 
 /** Returns the bulk action that repairs the runs of a cause; null if there is none. */

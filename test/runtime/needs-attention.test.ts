@@ -13,6 +13,7 @@ const NOTHING: LookCounts = {
   retrying: 0,
   deadLetter: 0,
   stalled: 0,
+  diverges: 0,
   history: 0,
   saga: 0,
   schedule: 0,

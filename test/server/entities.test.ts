@@ -3,7 +3,7 @@ import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { connect } from "raftwork/client";
 import { type HistoryAnswer, type RunAnswer, type RunsAnswer, serve } from "raftwork/server";
 import { expect, test } from "vitest";
-import { troubledChildren } from "../../src/view/status.ts";
+import { troubledChildren } from "../../src/view/run-notes.ts";
 import { timelineOf } from "../../src/view/timeline.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
@@ -22,7 +22,7 @@ const subscription = defineWorkflow({ name: "subscription", version: 1 }, async 
   await ctx.waitForSignal("end");
 });
 
-test("a list has the name of a cached run and loads no other; a description and a client always have it", async () => {
+test("a list has the name of a cached run, and of a suspended one without loading it; a description and a client have it too", async () => {
   const options = {
     dataDir: temporaryDirectory(),
     workflows: [subscription],
@@ -39,15 +39,46 @@ test("a list has the name of a cached run and loads no other; a description and 
   await using runtime = await WorkflowRuntime.open({ ...options, idleEviction: "50ms" });
   const { url } = await serve(runtime, { port: 0 });
   await runtime.getRun("ada").describe();
-  const unnamed = [{ isEvicted: true, standing: "Waiting for a condition and 1 more, 14 d left" }];
-  await expect.poll(() => listed(url), EVENTUALLY).toMatchObject(unnamed);
+  const suspended = [{ ...named[0], isEvicted: true }];
+  await expect.poll(() => listed(url), EVENTUALLY).toMatchObject(suspended);
   const before = calls;
-  expect(await listed(url)).toMatchObject(unnamed);
+  expect(await listed(url)).toMatchObject(suspended);
   expect(calls).toBe(before);
   expect([(await got(`${url}api/v1/runs/ada`)).body]).toMatchObject(named);
   await using client = connect({ urls: url });
   const { pendingOperations } = await client.getRun("ada").describe();
   expect(pendingOperations.map(({ name }) => name)).toEqual([undefined, "trial"]);
+});
+
+test("a node without the code lists the condition that a suspended run waits for, and never an earlier one", async () => {
+  const dunned = defineWorkflow({ name: "dunned", version: 1 }, async (ctx) => {
+    let isPaid = false;
+    ctx.onSignal("paid", () => void (isPaid = true));
+    await ctx.condition(() => isPaid, { name: "dunning" });
+    await ctx.sleep("30d");
+  });
+  const options = { dataDir: temporaryDirectory(), idleEviction: 10, logLevel: "silent" } as const;
+  const waitsAfter = async (act: (runtime: WorkflowRuntime) => Promise<unknown>, key: string) => {
+    {
+      await using runtime = await WorkflowRuntime.open({ ...options, workflows: [dunned] });
+      const { url } = await serve(runtime, { port: 0 });
+      await act(runtime);
+      const listed = async () => (await got<RunsAnswer>(`${url}api/v1/runs`)).body.runs;
+      await expect
+        .poll(listed, EVENTUALLY)
+        .toMatchObject([{ isEvicted: true, pendingOperations: [{ key }] }]);
+    }
+    await using bare = await WorkflowRuntime.open(options);
+    return (await bare.getRun("ada").describe()).pendingOperations.map(({ key, name }) => [
+      key,
+      name,
+    ]);
+  };
+  const start = (runtime: WorkflowRuntime) =>
+    runtime.startWorkflow(dunned, undefined, { workflowId: "ada" });
+  expect(await waitsAfter(start, "condition#0")).toEqual([["condition#0", "dunning"]]);
+  const pay = (runtime: WorkflowRuntime) => runtime.getRun("ada").signal("paid");
+  expect(await waitsAfter(pay, "sleep#0")).toEqual([["sleep#0", undefined]]);
 });
 
 /** Sends a signal in a later millisecond than the run's last event, and waits until the history has `length` events. */

@@ -41,6 +41,8 @@ export function allows(run: RunRow, action: RunAction): boolean {
   if (action !== "retry") return true;
   // A dead letter that needs a choice has its own buttons.
   const letters = (run.deadLetters?.count ?? 0) - (run.deadLetters?.needsChoice ? 1 : 0);
-  const isRetrying = letters > 0 || pendingOperations.some(({ attempt }) => attempt > 0);
+  const isRetrying =
+    letters > 0 ||
+    pendingOperations.some(({ attempt, parked }) => attempt > 0 && !parked?.hasEffect);
   return !isPaused && forkFrom === undefined && (waitingFor === "blocked" || isRetrying);
 }

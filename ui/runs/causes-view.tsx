@@ -6,6 +6,7 @@ import {
   bulkOutcomes,
   bulkTitle,
   causeDebts,
+  causeNotes,
   causePlace,
   causeState,
   causeTitle,
@@ -118,6 +119,9 @@ function Cause({ cause, onAct }: { cause: CauseAnswer; onAct: (action: BulkActio
         {state !== "" && " · "}
         <span>{state}</span>
         {causeDebts(cause) !== "" && <b class="look">{causeDebts(cause)}</b>}
+        {causeNotes(cause).map((note) => (
+          <small key={note}>{note}</small>
+        ))}
       </p>
       {action !== null && mayOperate.value && (
         <div class="cause-actions">

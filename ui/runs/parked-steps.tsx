@@ -5,7 +5,7 @@ import { pathPart } from "../../src/util/path-part.ts";
 import { errorOfEvent } from "../../src/view/events.ts";
 import { timesText } from "../../src/view/format.ts";
 import { occurrenceName, operationName } from "../../src/view/operation-name.ts";
-import { behindText } from "../../src/view/status.ts";
+import { behindText } from "../../src/view/run-notes.ts";
 import { errorText, runPath } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";
 import { Dialog } from "../parts/dialog.tsx";

@@ -123,12 +123,14 @@ export class ChangeFeed {
     const troubles = (): string =>
       `${group.progress.stall?.reason} ${group.retention.deletedAfterMs}`;
     let known = troubles();
-    let stalled = group.progress.queues.stalledCount;
+    // The leader sends these runs, so no event of this node reports them.
+    const reported = (): string => `${group.progress.queues.stalledCount} ${group.sampledRunCount}`;
+    let counts = reported();
     const timer = setInterval(() => {
       if (troubles() !== known) clusterChanged();
       known = troubles();
-      this.#hasMore ||= stalled !== group.progress.queues.stalledCount;
-      stalled = group.progress.queues.stalledCount;
+      this.#hasMore ||= counts !== reported();
+      counts = reported();
       this.#broadcast();
     }, PERIOD_MS);
     timer.unref();

@@ -186,7 +186,7 @@ export class BulkOperation {
       if (!applies || found?.startedAt !== startedAt || parentId !== undefined) {
         this.#counts.skipped += 1;
         if (parentId !== undefined && !ids.has(parentId)) this.#counts.skippedChildren += 1;
-        const isBlocked = needsLook === "blocked" || needsLook === "definition";
+        const isBlocked = ["blocked", "diverges", "definition"].includes(needsLook ?? "");
         if (action === "fork" && !applies && isBlocked) this.#counts.skippedBlocked += 1;
         return;
       }

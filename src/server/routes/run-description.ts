@@ -90,6 +90,7 @@ export async function describeRun(call: Call, target: RunTarget): Promise<LazyBo
     isGraph: isGraph(definition),
     // A node without the code knows only the pending operations that the state records.
     ...(summary.status === "running" && definition === undefined && { isEvicted: true as const }),
+    ...(reader.isAsleep(run) && { isEvicted: true as const, isSuspended: true as const }),
     ...others,
     metadata: view.areHidden ? {} : others.metadata,
     stack: view.areHidden ? [] : stackOf(failure, call.editor),

@@ -18,6 +18,7 @@ import { isOpenFailure } from "../../model/run-record.ts";
 import { parseStatusKey, type RunName } from "../../model/state/state-keys.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 import { type CauseAnswer, countOwing } from "../../view/causes.ts";
+import { type DivergedTimes, withTime } from "../../view/divergence.ts";
 import { operationName } from "../../view/operation-name.ts";
 import { worstFirst } from "../../view/status.ts";
 import { rootCauseText } from "../../workflow/calls/needs-attention.ts";
@@ -41,6 +42,8 @@ interface Member extends ListedName {
   readonly owes: RunSummary["owes"];
   readonly needsChoice?: boolean | undefined;
   readonly parked?: PendingOperation["parked"];
+  readonly divergedAt?: number | null | undefined;
+  readonly sampleNote?: string | undefined;
 }
 
 /** A cause and its runs. */
@@ -266,6 +269,8 @@ function otherMember({ core }: ServedNode, name: RunName): Member | null {
   const ended = run.owes && core.group.reader.findRun(workflowId, runNumber);
   const owed = ended?.owed ?? ended?.leftParked?.filter((one) => !one.endsWith("/"));
   const nodeName = reason === "deadLetter" ? run.deadLetters?.nodeName : undefined;
+  const isOfCode = reason === "blocked" || reason === "diverges";
+  const divergence = isOfCode ? core.group.reader.divergenceOf(run) : null;
   const key = isOfStep ? worst.key : (owed?.[0] ?? core.group.reader.mismatchOf(run)?.key);
   return {
     workflowId,
@@ -279,7 +284,10 @@ function otherMember({ core }: ServedNode, name: RunName): Member | null {
     owes: run.owes,
     needsChoice: reason === "deadLetter" && run.deadLetters?.needsChoice,
     parked: reason === "parked" ? worst?.parked : undefined,
-    error: shortened(run.rootCause ?? ""),
+    divergedAt: divergence?.divergedAt,
+    sampleNote: divergence?.sampleNote,
+    // Without the note, so that the runs of the sample share a cause with those that have woken.
+    error: shortened(divergence?.cause ?? run.rootCause ?? ""),
   };
 }
 
@@ -378,6 +386,9 @@ function merge(common: string[], parts: readonly string[]): void {
 function causeOf(group: Group, areHidden: boolean): Cause {
   const { first, newest, runs, parents, key, place } = group;
   const isFailed = first.reason === "failed";
+  let divergedAt: DivergedTimes | null = null;
+  for (const run of runs) divergedAt = withTime(divergedAt, run.divergedAt ?? null);
+  const sampleNote = runs.find((run) => run.sampleNote !== undefined)?.sampleNote;
   const answer = {
     id: areHidden ? shortHash(place) : `${shortHash(place)}-${shortHash(key)}`,
     workflowName: first.workflowName,
@@ -390,6 +401,8 @@ function causeOf(group: Group, areHidden: boolean): Cause {
     ...(runs.some(({ needsChoice }) => needsChoice) && { needsChoice: true }),
     ...(runs.some(({ parked }) => parked?.hasEffect) && { hasEffect: true }),
     ...(runs.some(({ parked }) => parked?.canComplete === false) && { refusesValue: true }),
+    ...(divergedAt && { divergedAt }),
+    ...(sampleNote && { sampleNote }),
     firstFailedAt: isFailed ? group.firstFailedAt : null,
     lastFailedAt: isFailed ? group.lastFailedAt : null,
     newestWorkflowId: newest.workflowId,

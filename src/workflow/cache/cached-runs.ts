@@ -40,6 +40,7 @@ import type { Operation } from "../execution/operation.ts";
 import type { RegisteredWorkflow } from "../execution/registry.ts";
 import { shrinkError } from "../execution/run-inspector.ts";
 import { evictedStepsOf } from "../leader/backlog.ts";
+import { conditionNamesNote } from "../leader/condition-names.ts";
 import type { Dispatcher } from "../leader/dispatcher.ts";
 import { hasStepOnWorker } from "../leader/inherited-steps.ts";
 import { NO_OWNER } from "../leader/proposals.ts";
@@ -491,6 +492,7 @@ export class CachedRuns {
     // A run that is still dealing with a throw is not recorded as suspended, because a replay that throws where the run was suspended is
     // taken to have diverged (execution/open-throws.ts).
     const isFailing = executor.call.throws?.isUnrecorded === true;
+    const names = isBacklog ? null : conditionNamesNote(slot, executor, seq);
     if (isBacklog) dispatcher.backlog.add(slot);
     slot.dropExecutor();
     if (isBacklog) slot.progress.becomeBacklog();
@@ -503,8 +505,9 @@ export class CachedRuns {
     }
     const { workflowId } = run;
     if (dispatcher.term !== null && !isFailing && !isRecordedAsSuspended(run)) {
-      const command = encodeCommand({ type: "RunSuspended", workflowId, runId: slot.runId, seq });
-      proposals.propose(command, dispatcher.term, "engine", NO_OWNER);
+      const suspension = { type: "RunSuspended", workflowId, runId: slot.runId, seq } as const;
+      for (const command of names === null ? [suspension] : [names, suspension])
+        proposals.propose(encodeCommand(command), dispatcher.term, "engine", NO_OWNER);
     }
     this.#options.slots.maybeSleep(slot);
   }

@@ -80,6 +80,7 @@ export class SleepingRuns {
   #found = new Map<string, SampledRun>();
   /** The replays of this leader's check; null on a follower. A check goes on only while its own set is here. */
   #check: Set<ReplayedRun> | null = null;
+  /** Not a timer of `housekeeping`, which a test's clock would jump over. */
   #checkTimer: TimerHandle | null = null;
   #sendTimer: TimerHandle | null = null;
   /** The last call of `readAsleep`. They take turns, because each has a whole history in memory. */
@@ -104,7 +105,7 @@ export class SleepingRuns {
     this.stop();
     this.#check = new Set();
     // Workflows are registered many at a time, and choosing a sample visits every run.
-    this.#checkTimer = this.#options.housekeeping.setTimeout(() => this.#startCheck(), 0);
+    this.#checkTimer = this.#options.scheduler.setTimeout(() => this.#startCheck(), 0);
     if (this.#versions.size > 0) this.#send();
   }
 
@@ -112,8 +113,8 @@ export class SleepingRuns {
   stop(): void {
     for (const replayed of this.#check ?? []) replayed.close();
     this.#check = null;
-    for (const timer of [this.#checkTimer, this.#sendTimer])
-      if (timer !== null) this.#options.housekeeping.clearTimeout(timer);
+    if (this.#checkTimer !== null) this.#options.scheduler.clearTimeout(this.#checkTimer);
+    if (this.#sendTimer !== null) this.#options.housekeeping.clearTimeout(this.#sendTimer);
     this.#checkTimer = this.#sendTimer = null;
   }
 
@@ -148,9 +149,18 @@ export class SleepingRuns {
     return [...this.#found.values()].flatMap((found) => this.findingOf(found) ?? []);
   }
 
+  /** True if the function of a run has started and waits for its next event, and this node has not loaded the run. */
+  isAsleep(name: RunName): boolean {
+    const run = this.#options.slots.active(name);
+    if (run === undefined || !isRecordedAsSuspended(run) || deferredAfter(run) !== null)
+      return false;
+    const isLoaded = this.#options.slots.get(run)?.isEmpty === false;
+    return !isLoaded && run.pending(START_KEY) === undefined;
+  }
+
   /** True if a run sleeps in a version with a finding. A caller that only reads it must then try `readAsleep` before it loads the run. */
   isInDoubt(run: ActiveRun): boolean {
-    return this.#versions.size > 0 && this.#versions.has(versionOf(run)) && this.#isAsleep(run);
+    return this.#versions.size > 0 && this.#versions.has(versionOf(run)) && this.isAsleep(run);
   }
 
   /** Reads the function of a run that would go another way, from a replay in memory. Returns null if the run can be loaded without harm. */
@@ -169,14 +179,14 @@ export class SleepingRuns {
   }
 
   #startCheck(): void {
-    const { settings, guard, housekeeping, onFatal } = this.#options;
+    const { settings, guard, scheduler, onFatal } = this.#options;
     // After repeated crashes, nothing is executed that need not be. The check itself may have been their cause.
     if (settings.checkSleepingRuns === false || guard.isRecovering) return;
     const check = (this.#check = new Set());
     // The sample is chosen at once, because a run that this leader suspends has met its code already.
     const sample = this.#sample();
     if (sample.length === 0) return;
-    this.#checkTimer = housekeeping.setTimeout(() => {
+    this.#checkTimer = scheduler.setTimeout(() => {
       this.#checkAll(sample, check).catch(onFatal);
     }, DELAY_MS);
   }
@@ -185,13 +195,6 @@ export class SleepingRuns {
     this.#term = term;
     this.#versions = new Set(versions);
     this.#found = new Map(runs.map((run) => [run.workflowId, run]));
-  }
-
-  /** True if the function of a run has started and waits for its next event, and this node's code has not met the run. */
-  #isAsleep(run: ActiveRun): boolean {
-    if (!isRecordedAsSuspended(run) || deferredAfter(run) !== null) return false;
-    const isLoaded = this.#options.slots.get(run)?.isEmpty === false;
-    return !isLoaded && run.pending(START_KEY) === undefined;
   }
 
   /** Returns the sample of all versions, the shortest histories first. */
@@ -208,7 +211,7 @@ export class SleepingRuns {
       byVersion.get(version)?.push(run);
     }
     const bytesMax = (settings.maxResidentBytes ?? Infinity) / 2;
-    const fits = (run: ActiveRun): boolean => run.historyBytes <= bytesMax && this.#isAsleep(run);
+    const fits = (run: ActiveRun): boolean => run.historyBytes <= bytesMax && this.isAsleep(run);
     return [...byVersion]
       .filter(([version]) => !suspected.has(version))
       .flatMap(([, all]) => spread(all.filter(fits)).map((run) => ({ run, sleeping: all.length })))
@@ -250,7 +253,7 @@ export class SleepingRuns {
       (check === undefined || check === this.#check) &&
       slots.active(run) === run &&
       run.lastSeq === lastSeq &&
-      this.#isAsleep(run);
+      this.isAsleep(run);
     const definition = cachedRuns.definitionOf({ run });
     const events = definition && (await cachedRuns.readHistory(run, isWanted));
     if (definition === undefined || !events) return null;

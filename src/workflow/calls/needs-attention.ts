@@ -2,7 +2,7 @@
  * NeedsAttention finds the runs that need an operator's attention, and why. It combines the state (failed runs, steps that keep failing)
  * with this node's view (blocked runs, missing definitions). Each request creates its own instance.
  *
- * Caveat: a run that is blocked only on another node is not detected.
+ * Caveat: a run that is blocked only on another node is not detected, unless it is in the leader's sample of the sleeping runs.
  */
 
 import type { LookCounts, LookReason } from "../../api/description.ts";
@@ -68,6 +68,20 @@ export class NeedsAttention {
   }
 
   #reasonOfActive(active: ActiveRun): LookReason | null {
+    const { sleepingRuns } = this.#options.runStatus;
+    return this.#ownReasonOf(active) ?? sleepingRuns.findingOf(active)?.outcome ?? null;
+  }
+
+  /** Returns the runs that need attention only because of the leader's sample of the sleeping runs. */
+  #sampled(): ActiveRun[] {
+    const { machine, runStatus } = this.#options;
+    return runStatus.sleepingRuns
+      .findings()
+      .flatMap(({ workflowId }) => machine.activeRun(workflowId) ?? [])
+      .filter((run) => this.#ownReasonOf(run) === null);
+  }
+
+  #ownReasonOf(active: ActiveRun): LookReason | null {
     const { machine, runStatus } = this.#options;
     if (this.#missing.has(definitionOf(active))) return "definition";
     if (runStatus.waitingFor(active) === "blocked") return "blocked";
@@ -81,7 +95,7 @@ export class NeedsAttention {
     return this.#blocking.has(active) ? "schedule" : null;
   }
 
-  /** Returns the active runs that are reported under `reason`. A run with several reasons has only the first in `#reasonOfActive`. */
+  /** Returns the active runs that are reported under `reason`. A run with several reasons has only the first in `#ownReasonOf`. */
   #having(
     reason: "schedule" | "messages" | "deadLetter" | "parked" | "history" | "stalled",
   ): ActiveRun[] {
@@ -110,7 +124,11 @@ export class NeedsAttention {
   /** Returns the text that tells an operator why a run has this reason, usually its innermost error; null if none is known. */
   rootCauseOf(run: RunView, reason: LookReason | null): string | null {
     if (reason === null) return null;
-    if (reason === "definition" || reason === "blocked") {
+    if (reason === "blocked" || reason === "diverges") {
+      const { cause = null, sampleNote } = this.#options.runStatus.divergenceOf(run) ?? {};
+      return sampleNote === undefined ? cause : `${cause}. ${sampleNote}`;
+    }
+    if (reason === "definition") {
       const { deployedCode, runStatus } = this.#options;
       const blockingError = deployedCode.blockingError(run) ?? runStatus.blockingError(run);
       return blockingError === null ? null : `${blockingError.name}: ${blockingError.message}`;
@@ -150,6 +168,7 @@ export class NeedsAttention {
       failed,
       definition: 0,
       blocked: 0,
+      diverges: 0,
       paused: exhausted.size,
       parked: debts.parked + parked.length,
       retrying: retrying.size - parked.filter((run) => retrying.has(run)).length,
@@ -161,6 +180,8 @@ export class NeedsAttention {
       saga: debts.saga,
       messages: debts.messages + this.#having("messages").length,
     };
+    for (const run of this.#sampled())
+      counts[this.#reasonOfActive(run) === "blocked" ? "blocked" : "diverges"] += 1;
     // A run counts only once. "definition" and "blocked" take precedence, so such a run is taken out of the counts above.
     const countFor = (reason: "definition" | "blocked", run: ActiveRun): void => {
       if (reason === "blocked") counts.blocked += 1;
@@ -231,6 +252,7 @@ export class NeedsAttention {
     yield* this.#having("history");
     yield* this.#having("stalled");
     yield* this.#having("schedule");
+    yield* this.#sampled();
     for (const run of runStatus.blockedRuns()) {
       if (!exhausted.has(run) && !retrying.has(run)) yield run;
     }

@@ -15,6 +15,7 @@ const root = fileURLToPath(new URL("../../..", import.meta.url));
 const CHANGING: ReadonlyArray<readonly [RegExp, string]> = [
   [/"asOf":\{[^}]*\}/g, '"asOf":…'],
   [/\b1\d{12}\b/g, "TIME"],
+  [/(?<=at that point: .*)\d{4}-[\d:.T-]+Z/g, "TIME"],
   [/"(medianMs|highMs|totalMs)":\d+/g, '"$1":N'],
   [/(?<=\.slow\.ts:)\d+/g, "LINE"],
   [/"historyBytes":\d+/g, '"historyBytes":N'],
