@@ -14,6 +14,7 @@ import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import { Child } from "../support/child.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
+import { untilAllSleep } from "../support/sleeping.ts";
 
 /** Timeout of a wait, reached only if its condition never holds. */
 const PATIENT = { timeout: 30_000 };
@@ -69,6 +70,44 @@ test("with logFormat text, the thread reports an endless loop in a readable line
   expect(await boot.line("has not returned", "stderr")).toMatch(
     /^[\d:.]{12} ERROR a turn .* workflowId=spins\\u202e .*code=ERR_WORKFLOW_STUCK$/,
   );
+});
+
+describe("the check of the sleeping runs", () => {
+  const IDS = ["a", "b", "c"];
+  /** Deploys `body` as the code of the sleeping runs, and prints a line once a run of another workflow has outlasted the check. */
+  const deployment = (body: string): string => `
+    const waiter = defineWorkflow({ name: "waiter", version: 1 }, async (ctx) => { ${body} });
+    const later = defineWorkflow({ name: "later", version: 1 }, async (ctx) => ctx.sleep(2500));
+    const runtime = await WorkflowRuntime.open({ ...options, workflows: [waiter, later] });
+    await runtime.runWorkflow(later);
+    console.log("survived");
+  `;
+
+  beforeEach(async () => {
+    await using runtime = await open({ idleEviction: 10 });
+    for (const workflowId of IDS) await runtime.startWorkflow(waiter, undefined, { workflowId });
+    await untilAllSleep(runtime);
+  });
+
+  test("does not meet an endless loop at a second start", async () => {
+    const options = { turnTimeout: 300, onStuckTurn: "exit" } as const;
+    const first = start(options, deployment("for (;;);"));
+    await first.line("has not returned", "stderr");
+    await first.kill();
+    const second = start(options, deployment("for (;;);"));
+    expect(await second.line("survived")).toContain("survived");
+    expect(await second.line("ERR_WORKFLOW_STUCK", "stderr")).toContain("run blocked");
+  });
+
+  test("is left out after two crashes in a row", async () => {
+    const kills = deployment('console.log("replayed"); process.kill(process.pid, "SIGKILL");');
+    for (const _ of [1, 2]) {
+      const boot = start({}, kills);
+      await boot.line("replayed");
+      await boot.kill();
+    }
+    expect(await start({}, kills).line("survived")).toContain("survived");
+  });
 });
 
 describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
