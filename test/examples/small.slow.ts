@@ -273,8 +273,10 @@ test("25: a replay names the runs that changed code would break, and its lines",
     "5 runs in flight: 3 the same, 1 would go another way from here, 1 would be blocked",
     "blocked   ship@1, 1 run: order-4",
     "examples/shipping-changed.ts:6: expected step:pack#0, but the code calls step:weigh#0",
+    expect.stringMatching(/^ctx\.now\(\) at that point: 20[\d:.T-]+Z$/),
     "diverges  remind@1, 1 run: remind-1",
     "examples/shipping-changed.ts:12: waits for sleep#0, but the code waits for signal:approved#0",
+    expect.stringMatching(/^ctx\.now\(\) at that point: 20[\d:.T-]+Z$/),
     "exit code 1",
   ]);
 });
@@ -344,6 +346,15 @@ test("an import that exceeds the heap waits, and completes", async () => {
   expect(await example("49-large-import.ts", { NODE_OPTIONS: "--max-old-space-size=128" })).toBe(
     "The last document waits for: memory\nConverted 1500 documents.\n",
   );
+});
+
+test("a bad deployment over sleeping subscriptions is seen, and all of them are repaired", async () => {
+  expect((await example("50-bad-deployment.ts")).split("\n")).toEqual([
+    expect.stringMatching(/^after the bad deployment: blocked\. Found in a sample: 20 runs sleep/),
+    "after the rollback: 3 of 25 runs do not fit a marker",
+    "after the repair: 25 charges, 3 welcome mails",
+    "",
+  ]);
 });
 
 test("an item that arrives while its cart ends is booked by the next run", async () => {
