@@ -4,6 +4,7 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { measureBacklog } from "./backlog.ts";
 import { measureBackup } from "./backup.ts";
+import { measureBadDeployment } from "./bad-deployment.ts";
 import { measureBurst } from "./burst.ts";
 import { measureCluster } from "./cluster.ts";
 import { measureCounts } from "./counts.ts";
@@ -49,6 +50,7 @@ Benchmarks (default: --workload W1 --nodes 1):
   --history 10000                             a run with that many steps
   --growing 1000                              a variable that grows by 2 KB for that many turns
   --sleepers 100000                           that many sleeping runs
+  --bad-deployment 100000                     the check of that many sleeping runs, and their heap when blocked
   --runs 100000                               listing that many runs
   --old-store 30000 [--keep FOLDER]           reads and writes of a node with that many realistic runs;
       [--parts reads,writes]                  FOLDER retains the store for the next call. Other parts: join,
@@ -104,6 +106,7 @@ const { values, positionals } = parseArgs({
     history: { type: "string" },
     growing: { type: "string" },
     sleepers: { type: "string" },
+    "bad-deployment": { type: "string" },
     runs: { type: "string" },
     "old-store": { type: "string" },
     "ended-runs": { type: "string" },
@@ -202,6 +205,7 @@ const SIZED = [
   { option: "history", min: 10, measure: (steps: number) => runHistory({ steps }) },
   { option: "growing", min: 1, measure: measureGrowingVariable },
   { option: "sleepers", min: 1, measure: (sleepers: number) => runSleepers({ sleepers }) },
+  { option: "bad-deployment", min: 1, measure: measureBadDeployment },
   { option: "runs", min: 1000, measure: measureListing },
   {
     option: "old-store",

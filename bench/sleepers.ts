@@ -59,6 +59,8 @@ async function openNode(dataDir: string): Promise<Node> {
       verifyDeterminism: "sampled",
       replay: "onEviction",
       idleEvictionMs: IDLE_EVICTION_MS,
+      // Its replays would count as calls. `--bad-deployment` measures them.
+      checkSleepingRuns: false,
       maxResidentRuns: 10_000,
       historyLimits: HISTORY_LIMITS,
     },
@@ -81,7 +83,7 @@ async function openNode(dataDir: string): Promise<Node> {
 }
 
 /** Bytes of the heap that are in use after garbage collection. */
-function heapBytes(): number {
+export function heapBytes(): number {
   setFlagsFromString("--expose-gc");
   const gc = runInNewContext("gc") as () => void;
   gc();
