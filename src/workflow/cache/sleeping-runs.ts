@@ -75,7 +75,8 @@ export class SleepingRuns {
   readonly #options: SleepingRunsOptions;
   /** The newest term that this node knows. The report belongs to it. */
   #term = 0;
-  #versions = new Set<string>();
+  /** The versions in which any leader has had a finding. They outlast the term, because the next leader may have the same code. */
+  readonly #versions = new Set<string>();
   /** By workflow id. */
   #found = new Map<string, SampledRun>();
   /** The replays of this leader's check; null on a follower. A check goes on only while its own set is here. */
@@ -120,11 +121,14 @@ export class SleepingRuns {
 
   /** Drops the report of an earlier term, because the next leader may have other code. */
   termKnown(term: number): void {
-    if (term > this.#term) this.#replace({ term, versions: [], runs: [] });
+    if (term > this.#term) this.receive({ term, versions: [], runs: [] });
   }
 
-  receive(report: SampleReport): void {
-    if (report.term >= this.#term) this.#replace(report);
+  receive({ term, versions, runs }: SampleReport): void {
+    if (term < this.#term) return;
+    this.#term = term;
+    for (const version of versions) this.#versions.add(version);
+    this.#found = new Map(runs.map((run) => [run.workflowId, run]));
   }
 
   /** Called when a run is blocked on this node. If it is one of the sample, the other nodes learn of it. */
@@ -189,12 +193,6 @@ export class SleepingRuns {
     this.#checkTimer = scheduler.setTimeout(() => {
       this.#checkAll(sample, check).catch(onFatal);
     }, DELAY_MS);
-  }
-
-  #replace({ term, versions, runs }: SampleReport): void {
-    this.#term = term;
-    this.#versions = new Set(versions);
-    this.#found = new Map(runs.map((run) => [run.workflowId, run]));
   }
 
   /** Returns the sample of all versions, the shortest histories first. */

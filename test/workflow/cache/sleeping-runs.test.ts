@@ -257,6 +257,20 @@ test("a run that would go another way no longer needs attention once it has gone
   expect(await app.flagged()).toHaveLength(6);
 });
 
+test("looking at a run starts nothing in the seconds before the next leader has checked", async () => {
+  await using app = await sleepers(TestCluster, sleeps);
+  await app.deploy(changed(sleeps, mails));
+  const cluster = app.runtime as TestCluster;
+  const first = await cluster.kill(await cluster.leader());
+  const second = await cluster.leader();
+  for (const id of IDS) await cluster.getRun(id).describe();
+  // The follower that has answered leads next.
+  await cluster.kill(second);
+  await cluster.restart(first);
+  await cluster.sleep("1m");
+  expect(app.effects).toEqual([]);
+});
+
 test("a workflow that is registered long after the election is checked then", async () => {
   await using app = await sleepers(TestRuntime, sleeps);
   await app.runtime.restart({ workflows: [] });
