@@ -34,6 +34,9 @@ const MISSES_MAX = 25;
 export const BLOCKED_ADVICE =
   "A blocked run is still open, and continues once the deployed code fits its history; raftwork replay checks that. To fork one instead, terminate it and fork it by its id.";
 
+const FORK_EFFECT_ADVICE =
+  "A fork would repeat a step that has had its effect. If that is safe, fork the run by its id.";
+
 /** Lists the causes. @throws {CommandError} */
 export async function causes(flags: ServerFlags & OutputFlags): Promise<void> {
   const client = await ApiClient.open(flags);
@@ -68,7 +71,7 @@ export async function overview(): Promise<boolean> {
     action === null
       ? ["open", "open the dashboard"]
       : [
-          `${action} --cause ${first?.id}${action === "complete" ? " [JSON]" : ""}`,
+          `${action} --cause ${first?.id}${action === "complete" ? " JSON" : ""}`,
           "repair all of them",
         ],
     all.length > OVERVIEW_CAUSES ? ["causes", "list all causes"] : ["--help", "list all commands"],
@@ -145,8 +148,9 @@ export async function repairCause(
       `To ${action} those too, and give up what they owe, add --include-owing.\n`,
     );
   const refusesValue = listed.some((one) => one.id === cause && one.refusesValue);
-  if (bulk.skippedEffects && !flags.json)
-    process.stderr.write(`${effectAdvice({ id: cause, refusesValue }).join("\n")}\n`);
+  const advice =
+    action === "fork" ? [FORK_EFFECT_ADVICE] : effectAdvice({ id: cause, refusesValue });
+  if (bulk.skippedEffects && !flags.json) process.stderr.write(`${advice.join("\n")}\n`);
   if (bulk.skippedBlocked && !flags.json) process.stderr.write(`${BLOCKED_ADVICE}\n`);
   if (bulk.refused > 0 || bulk.done === 0) process.exitCode = EXIT.refused;
 }
@@ -155,7 +159,7 @@ export async function repairCause(
 function effectAdvice({ id, refusesValue }: Pick<CauseAnswer, "id" | "refusesValue">): string[] {
   return [
     `The steps of ${id} have had their effect.`,
-    ...(refusesValue ? [] : [`  To give them a result: raftwork complete --cause ${id} [JSON]`]),
+    ...(refusesValue ? [] : [`  To give them a result: raftwork complete --cause ${id} JSON`]),
     `  To repeat the effect:  raftwork retry --cause ${id} --repeat-effects`,
   ];
 }

@@ -109,6 +109,12 @@ export async function complete(words: readonly string[], flags: ChangeFlags): Pr
     const message = `Expected a workflow id and a step, or --cause, found ${found}`;
     throw new CommandError(message, EXIT.usage);
   }
+  // The value of a completed step cannot be corrected, so it is not left to a default for many runs at once.
+  if (words.length === 0) {
+    const expected =
+      "the JSON value that the steps return, or null if the workflow does not read it";
+    throw new CommandError(`Expected ${expected}, found none`, EXIT.usage);
+  }
   const result = await jsonArgument(words[0], "value");
   return repairCause("complete", { ...flags, cause, value: result, children: undefined });
 }

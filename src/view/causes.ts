@@ -78,7 +78,7 @@ export interface BulkAnswer {
   readonly skippedChildren?: number | undefined;
   /** Those of `skipped` that owe something. Older nodes omit it. */
   readonly skippedOwing?: number | undefined;
-  /** Those of `skipped` whose parked steps have had their effect. Older nodes omit it. */
+  /** Those of `skipped` whose retry or fork would repeat a step that has had its effect. Older nodes omit it. */
   readonly skippedEffects?: number | undefined;
   /** Those of `skipped` that were not forked because they are blocked. Older nodes omit it. */
   readonly skippedBlocked?: number | undefined;
@@ -179,7 +179,7 @@ const VERBS = {
 } as const;
 
 const SKIP_REASONS = {
-  fork: "left to a parent, or repaired already",
+  fork: "not failed, left to a parent, or repaired already",
   retry: "not waiting",
   complete: "not parked",
   fail: "not parked",

@@ -173,7 +173,7 @@ test("the command completes a cause whose steps have had their effect, or repeat
   onTestFinished(() => shell.close());
   await parkInvoices(runtime, ["a", "b"]);
   const { id } = JSON.parse(await shell.run("raftwork causes --json")) as { id: string };
-  expect(await shell.run("raftwork causes")).toContain(`raftwork complete --cause ${id} [JSON]`);
+  expect(await shell.run("raftwork causes")).toContain(`raftwork complete --cause ${id} JSON`);
   expect(await shell.run("raftwork describe a")).toContain("has had its effect");
   expect(await shell.run("raftwork retry a")).toMatch(/has had its effect.*exit code 5/s);
   expect(await shell.run("raftwork retry a --repeat-effects")).toMatch(/--step.*exit code 2/s);
@@ -181,6 +181,7 @@ test("the command completes a cause whose steps have had their effect, or repeat
     /2 skipped \(the step has had its effect\).*--repeat-effects.*exit code 5/s,
   );
   expect(await shell.run(`raftwork complete a mark --cause ${id}`)).toMatch(/both.*exit code 2/s);
+  expect(await shell.run(`raftwork complete --cause ${id}`)).toMatch(/JSON value.*exit code 2/s);
   expect(await shell.run("raftwork complete a")).toMatch(/a step.*exit code 2/s);
   expect(await shell.run(`raftwork complete --cause ${id} '{"paid":true}'`)).toContain(
     "Completed the parked steps of 2 runs",

@@ -52,7 +52,7 @@ describeModes(CALL_MODES, (mode, test) => {
       await runtime.sleep("1d");
       expect(await run.describe()).toMatchObject({
         needsLook: "parked",
-        rootCause: expect.stringContaining("Complete this step"),
+        rootCause: expect.stringContaining("The step has had its effect"),
         pendingOperations: [{ parked: { hasEffect: true, canComplete: true } }],
       });
       await run.completeStep("pay", "receipt");

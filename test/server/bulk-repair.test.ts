@@ -45,6 +45,39 @@ test("a retry of a cause skips the steps that have had their effect, unless it a
   expect(ledger.effects).toHaveLength(8);
 });
 
+test("a fork of a cause skips a run whose step has had its effect, and a preview names that step", async () => {
+  await using served = await openServed([invoice]);
+  await parkInvoices(served.runtime, ["a"]);
+  await served.runtime.getRun("a").failStep("mark");
+  await endOf(served.runtime, "a");
+  ledger.isFixed = true;
+  const { body: preview } = await served.post("/runs/a/fork/preview", {});
+  expect(preview).toMatchObject({ repeated: [{ name: "mark" }] });
+  const report = await repair(served, { do: "fork" });
+  expect(await report()).toMatchObject({ done: 0, skipped: 1, skippedEffects: 1 });
+  expect(ledger.effects).toEqual(["a"]);
+
+  const fork = await served.runtime.getRun("a").fork();
+  expect(await fork.waitForCompletion()).toEqual(["marked"]);
+});
+
+test("steps that a plain retry repeats do not share a cause with those that it skips", async () => {
+  const order = defineWorkflow({ name: "order", version: 1 }, async (ctx, isGuarded: boolean) => {
+    const retry = {
+      whenExhausted: "park",
+      whenUnstorable: isGuarded ? "park" : undefined,
+    } as const;
+    await ctx.saga("order", (saga) =>
+      saga.step("pay", () => new Response("paid"), { retry, compensate() {} }),
+    );
+  });
+  await using served = await openServed([order]);
+  for (const isGuarded of [true, false]) await served.runtime.startWorkflow(order, isGuarded);
+  const causes = async () => (await served.get<CausesAnswer>("/causes")).body.causes;
+  await expect.poll(causes, EVENTUALLY).toMatchObject([{ count: 1 }, { count: 1 }]);
+  expect(new Set((await causes()).map(repairOf))).toEqual(new Set(["complete", "retry"]));
+});
+
 test("each parked step of a cause is completed with the value, and each run is audited", async () => {
   const lines: LogLine[] = [];
   await using served = await openServed([invoice], {}, recordingLogger(lines));

@@ -21,6 +21,7 @@ import { decodePayload, encodeChecked } from "../../model/values/payload-codec.t
 import type { BulkAnswer, BulkRequest, CauseAnswer } from "../../view/causes.ts";
 import { letterRequestId, settleDeadLetters } from "../../workflow/calls/dead-letters.ts";
 import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
+import { previewFork } from "../../workflow/forks/fork-calls.ts";
 import { answeringParent, parentOf } from "../../workflow/forks/fork-relatives.ts";
 import type { ServedNode } from "../base/served-node.ts";
 import { hasCause, type ListedName, parkedWithCause, shortHash } from "../stats/causes.ts";
@@ -168,14 +169,14 @@ export class BulkOperation {
     call: BulkCall,
     ids: WorkflowIds,
   ): Promise<void> {
-    const { node, client } = call;
+    const { node } = call;
     const name = { workflowId, runNumber };
     try {
       // The run may have been repaired since its cause was computed.
       const { calls, reader } = node.core.group;
       const found = await calls.readMachine(node.bounds(), () => reader.statusSummary(name));
       const { needsLook } = found ?? {};
-      const { do: action, children, afterFailure, reason = "", includeOwing } = this.request;
+      const { do: action, reason = "", includeOwing } = this.request;
       if (needsLook === "deadLetter" && found?.startedAt === startedAt)
         return await this.#settle(found, call);
       if ((action === "complete" || action === "fail") && found?.startedAt === startedAt)
@@ -191,18 +192,13 @@ export class BulkOperation {
         return;
       }
       if (action === "retry") return await this.#retry(found, call);
+      if (action === "fork") return await this.#fork(name, call);
       if (this.#wouldWriteOff(found)) {
         this.#counts.skipped += 1;
         this.#counts.skippedOwing += 1;
         return;
       }
-      if (action === "fork") {
-        const fork = await client.runAt(name).fork({ queued: true, children, afterFailure });
-        const forked = { workflowId, runNumber: fork.runNumber ?? 0, historyLength: 0 };
-        const started = reader.findRun(workflowId, forked.runNumber);
-        this.#open.add({ ...forked, startedAt: started?.startedAt ?? node.asOf().time });
-      } else if (action === "dismiss")
-        await calls.dismiss(name, reason, node.bounds(), !includeOwing);
+      if (action === "dismiss") await calls.dismiss(name, reason, node.bounds(), !includeOwing);
       // All runs of the id go, unless one has started since the check.
       else await calls.delete({ workflowId, runNumber: null }, false, node.bounds(), found);
       this.#counts.done += 1;
@@ -228,6 +224,30 @@ export class BulkOperation {
     return needsLook === "failed" && (owes !== undefined || this.#owingIds.has(workflowId));
   }
 
+  /** Forks a run, unless that would repeat a step which `whenUnstorable` has parked after its effect. */
+  async #fork(name: RunName, { node, client, auditRun }: BulkCall): Promise<void> {
+    const { reader, callContext } = node.core.group;
+    const { workflowId } = name;
+    const { children, afterFailure } = this.request;
+    const [handle, options] = [client.runAt(name), { queued: true, children, afterFailure }];
+    const source = reader.findRun(workflowId, name.runNumber);
+    if (source?.leftParked !== undefined) {
+      const { request } = await handle.checkedFork(options);
+      const plan = await previewFork(source, request, callContext.historyParts(node.bounds()));
+      if (plan.unstored.length > 0) return this.#skipEffect();
+    }
+    const runNumber = (await handle.fork(options)).runNumber ?? 0;
+    const startedAt = reader.findRun(workflowId, runNumber)?.startedAt ?? node.asOf().time;
+    this.#open.add({ workflowId, runNumber, startedAt, historyLength: 0 });
+    this.#counts.done += 1;
+    auditRun(workflowId, OUTCOMES.fork);
+  }
+
+  #skipEffect(): void {
+    this.#counts.skipped += 1;
+    this.#counts.skippedEffects += 1;
+  }
+
   /** Retries a run. Its parked steps that have had their effect are retried only on request, and only if they have the cause. */
   async #retry(run: RunStatusSummary, call: BulkCall): Promise<void> {
     const { node, client, auditRun } = call;
@@ -235,11 +255,8 @@ export class BulkOperation {
     const { filter, children, repeatEffects = false } = this.request;
     const steps = children === undefined ? parkedWithCause(node, run, filter.cause) : [];
     const withEffect = steps.filter(({ parked }) => parked?.hasEffect);
-    if (!repeatEffects && withEffect.length > 0 && withEffect.length === steps.length) {
-      this.#counts.skipped += 1;
-      this.#counts.skippedEffects += 1;
-      return;
-    }
+    if (!repeatEffects && withEffect.length > 0 && withEffect.length === steps.length)
+      return this.#skipEffect();
     const repeated = repeatEffects ? withEffect : [];
     const active = node.core.group.reader.state.machine.activeRun(workflowId);
     const hasOthers = repeated.length === 0 || (active !== undefined && canRetryNow(active));

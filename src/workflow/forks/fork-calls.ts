@@ -218,6 +218,8 @@ export interface ForkRepeats
   readonly owed: readonly string[];
   /** The completed steps, and the accepted calls to other runs, that the fork makes again. */
   readonly repeated: readonly string[];
+  /** Those of `repeated` that have had their effect, and were parked because their result could not be stored. */
+  readonly unstored: readonly string[];
   /** True if the source's end has started an `onFailure` workflow, which may already have dealt with the failure. */
   readonly isHandled: boolean;
   /** The `afterFailure` option that the forks of resumed children would get. Undefined while a member is too old to pass it on. */
@@ -246,14 +248,17 @@ export async function previewFork(
   const isHandled = end !== undefined && startsHandler(run.status, end.command);
   const taken = [...events.slice(0, plan.place), ...plan.kept];
   const ended = new Set(taken.filter(({ type }) => type === "Checkpoint").map(({ key }) => key));
-  const repeated = repeatedKeys(events, plan);
+  const unstored = events.flatMap(({ key, hasEffect }) =>
+    hasEffect && !ended.has(key) ? key : [],
+  );
+  const repeated = [...new Set([...repeatedKeys(events, plan), ...unstored])];
   const { newKeys = [], restartedChildren = [] } = command.start.forkedFrom.inherited ?? {};
   const owed = owedCompensations(taken).flatMap(({ key }) => (ended.has(key) ? [key] : []));
   const { openChildren, afterFailure, caught, sharedNames } = plan;
   const isPassedOn = levelOfAll(parts.applyLoop.machine.members().members) >= LEVELS.forkChecks;
   const forChildren = isPassedOn ? request.afterFailure : undefined;
   const lists = { repeated, openChildren, afterFailure, caught, newKeys, restartedChildren, owed };
-  return { ...lists, sharedNames, isHandled, forChildren };
+  return { ...lists, unstored, sharedNames, isHandled, forChildren };
 }
 
 /**

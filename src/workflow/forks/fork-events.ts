@@ -60,6 +60,8 @@ export interface EventSummary {
   readonly isUnanswered: boolean;
   /** True for a failed attempt that left heartbeat details. The fork must copy this event for the next attempt to get them. */
   readonly hasHeartbeat: boolean;
+  /** True for the attempt after which `whenUnstorable` parked a step. The step has had its effect, although it has no result. */
+  readonly hasEffect: boolean;
   /** Status of an ended child, outcome of a call to another run, "patched" for a marker that was true, or "refused" for a validator that threw; otherwise null. */
   readonly outcome: string | null;
   /** For a Cancel, the seq from which a pause or a continue-as-new had deferred the events. */
@@ -124,6 +126,7 @@ export function summarize(
     startedAt: (command.type === "Checkpoint" ? command.calledAtMs : undefined) ?? time - tookMs,
     failure: failureIn(end ?? command),
     ...failedAttemptIn(command),
+    hasEffect: command.type === "StepAttemptFailed" && command.parking?.hasEffect === true,
     outcome: outcomeIn(command),
     heldFrom: type === "Cancel" ? command.heldFrom : undefined,
     passed: type === "RunComplete" ? command.passed : undefined,
