@@ -26,6 +26,7 @@ import { invariant } from "../util/assert.ts";
 import { fileText } from "../util/file-text.ts";
 import { silentLogger } from "../util/logger.ts";
 import { loadState } from "../workflow/apply/apply-loop.ts";
+import { isPatchKey } from "../workflow/execution/patches.ts";
 import { type KnownRun, keysOf, knownFromState } from "../workflow/execution/replay-verdict.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import { CommandError, EXIT } from "./command-error.ts";
@@ -108,7 +109,8 @@ async function nodeRun(client: ApiClient, name: RunName): Promise<SourceRun | nu
     if (events.length < run.historyLength) {
       throw new CommandError(`The history of ${workflowId} was cut off`, EXIT.unreached);
     }
-    const operations = run.pendingOperations;
+    // Loading a run can make the leader record its answer to a marker, which the run does not wait for.
+    const operations = run.pendingOperations.filter(({ key }) => !isPatchKey(key));
     const recorded = operations.filter(
       ({ kind, attempt, nextAttemptAt }) =>
         kind === "child" || attempt > 0 || nextAttemptAt !== null,

@@ -144,7 +144,7 @@ export interface RuntimeOptions<L = Logger> {
   /** Time after which a waiting run is evicted from memory. Its next event loads it again. @defaultValue 1 min */
   idleEviction?: Duration | undefined;
   /**
-   * Whether a new leader replays a few sleeping runs of each workflow version, in memory and without any effect, and reports those that do
+   * Whether a new leader replays a few sleeping runs of each workflow version, in memory and without running a step, and reports those that do
    * not fit its code. @defaultValue true
    */
   checkSleepingRuns?: boolean | undefined;

@@ -41,6 +41,7 @@ import {
 import type { RunMetadata } from "./execution/function-execution.ts";
 import { REFUSAL_PREFIX } from "./execution/patches.ts";
 import { watchRejections } from "./execution/rejection-watch.ts";
+import { wouldLeaveSleep } from "./execution/replay-verdict.ts";
 import type { RunGuard } from "./execution/run-guard.ts";
 import { tracedLogger, traceFields } from "./execution/tracing.ts";
 import { TurnQueue } from "./execution/turn-queue.ts";
@@ -212,13 +213,7 @@ export class WorkflowEngine implements ExecutorOwner {
    */
   query<T>(run: RunName, question: (executor: RunExecutor) => T): Promise<QueryResult<T>> {
     if (this.#stopped) return Promise.reject(new RuntimeClosedError());
-    const { sleepingRuns } = this;
-    return queryRun(run, {
-      slots: this.#slots,
-      cachedRuns: this.#cachedRuns,
-      sleepingRuns,
-      question,
-    });
+    return queryRun(run, { slots: this.#slots, cachedRuns: this.#cachedRuns, question });
   }
 
   /**
@@ -422,6 +417,8 @@ export class WorkflowEngine implements ExecutorOwner {
       await this.assigned?.stop(reason);
     }
     await this.#cachedRuns.close();
+    // No function gets a further turn. The host stops only when it has answered the queries of other nodes.
+    for (const slot of this.#slots.values()) slot.notifySettled(({ isQuery }) => isQuery === true);
   }
 
   // ---- called by executors
@@ -437,6 +434,11 @@ export class WorkflowEngine implements ExecutorOwner {
     this.#guard.turnEnded();
     this.#cachedRuns.active(slot);
     this.progress.turnCount += 1;
+    if (slot.isOnlyRead && wouldLeaveSleep(executor)) {
+      this.#settled(slot);
+      if (slot.executor === executor) this.#cachedRuns.putBack(slot);
+      return;
+    }
     this.#dispatcher.calledKeys.clear();
     this.#dispatcher.turned(slot, executor, work);
     if (executor.pause.hasResumed) slot.resumeFromPause();
@@ -560,6 +562,7 @@ export class WorkflowEngine implements ExecutorOwner {
         const slot = run === undefined ? undefined : this.#slots.wake(run);
         if (slot === undefined || this.#cachedRuns.definitionOf(slot) === undefined)
           return undefined;
+        slot.isOnlyRead = false;
         this.#cachedRuns.hydrate(slot);
         return slot;
       },

@@ -314,7 +314,7 @@ test("a saga that has failed and waits long for the clean-up of its child still 
   });
 });
 
-test("a node that has really failed does not keep new code from leaving out a later sleep", async () => {
+test("the old throw of a node that has really failed is not blamed when new code leaves out a later sleep", async () => {
   const graph = (isSleeping: boolean): AnyWorkflow =>
     defineGraph({
       name: "w",
@@ -331,9 +331,9 @@ test("a node that has really failed does not keep new code from leaving out a la
   await runtime.restart();
   expect(await run.describe()).toMatchObject({ waitingFor: "operation" });
   await runtime.restart({ workflows: [graph(false)] });
-  // Loads the run before its timer fires.
-  await run.describe();
-  expect(await run.waitForCompletion()).toEqual({});
+  expect(await run.describe()).toMatchObject({ waitingFor: "operation" });
+  await runtime.sleep("1m");
+  expect(await run.describe()).toMatchObject({ status: "running", needsLook: "diverges" });
 });
 
 test.each([

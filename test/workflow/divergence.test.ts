@@ -55,9 +55,23 @@ describe("divergence", () => {
     const described = wrong.get(steps("a", "c"), "w").describe();
     expect(await wrong.wait(described)).toMatchObject({
       status: "running",
-      pendingOperations: expect.arrayContaining([expect.objectContaining({ key: "step:c#0" })]),
+      // The step that this code calls instead never runs.
+      pendingOperations: [{ key: "sleep#0" }],
     });
     expect(wrong.blocked).toEqual([]);
+    await wrong.crash();
+  });
+
+  test("another node's query that waits for a missing key ends when the node closes, which would otherwise wait for it", async () => {
+    const disk = await firstDeployment(steps("a", "b"));
+    const settings = { nonDurableAwait: "warn", foreignAwaitMs: 10_000 } as const;
+    const wrong = await Harness.open({ workflows: [steps("a", "c")], disk, settings });
+    const { queries, reader } = wrong.group;
+    const question = { type: "query", name: "any", input: new Uint8Array() } as const;
+    const answer = queries.queryRun(reader.findRun("w"), question, 1000).catch(({ code }) => code);
+    await wrong.wait(wrong.get(steps("a", "c"), "w").describe());
+    await wrong.group.stop(new Error("closed"));
+    expect(await wrong.wait(answer)).toBe("ERR_RUNTIME_CLOSED");
     await wrong.crash();
   });
 

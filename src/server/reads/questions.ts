@@ -143,7 +143,8 @@ export async function messagesOfRun(
     .map(({ key }) => key)
     .filter(isPromiseKey)
     .slice(0, PROMISES_MAX);
-  const schemas = keys.length === 0 ? null : await group.queries.promiseSchemas(run);
+  const isAsked = keys.length > 0 && !group.reader.lacksOperation(run);
+  const schemas = isAsked ? await group.queries.promiseSchemas(run) : null;
   return {
     awaitedSignals: await withSchemas(awaited),
     awaitedPromises: await Promise.all(

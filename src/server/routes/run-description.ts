@@ -169,6 +169,8 @@ async function graphOf(
   pending: readonly PendingOperationAnswer[],
 ): Promise<Pick<RunAnswer, "graph">> {
   if (status !== "running" || waitingFor === "queue" || waitingFor === "memory") return {};
+  // A query would wait the seconds that it takes to block the run.
+  if (node.core.group.reader.lacksOperation({ workflowId, runNumber })) return {};
   const run = node.runtime.runAt({ workflowId, runNumber });
   // The description has just brought this node up to date.
   const query = (name: string): Promise<unknown> =>

@@ -6,6 +6,9 @@
  * the registration of that definition finds it. A new run gets its executor at once, unless memory is short: then it waits there too.
  * So does a run that has doubled in size since it was loaded, before its next event lets it start further steps.
  *
+ * Reading a suspended run must not change it. If new code would go another way from where it sleeps, the run answers its readers and is
+ * evicted again before anything is dispatched. Otherwise a look at the dashboard could charge a customer.
+ *
  * A blocked run is evicted like an idle one. Its slot keeps the error, and nothing but a retry or new code loads it again.
  *
  * Hydration notes the newest seq s, reads events 0 to s, and buffers the events that arrive meanwhile, so the function gets every event
@@ -193,8 +196,30 @@ export class CachedRuns {
     else this.#recovery.add(slot);
   }
 
+  /** Like `hydrate`, for a caller that only reads the run. Returns its slot; undefined if it is not active. */
+  read(run: RunName): RunSlot | undefined {
+    const { slots } = this.#options;
+    const isAsleep = slots.isAsleep(run);
+    const slot = slots.wake(run);
+    if (slot === undefined) return undefined;
+    slot.isOnlyRead ||= isAsleep;
+    this.hydrate(slot);
+    return slot;
+  }
+
+  /** Evicts a run that has only been read, and leaves it suspended. */
+  putBack(slot: RunSlot): void {
+    this.#eviction.left(slot);
+    this.#woken.left(slot);
+    slot.dropExecutor();
+    slot.progress.becomeEvicted(slot.run.lastSeq);
+    abandonTasks(slot);
+    this.#options.slots.maybeSleep(slot);
+  }
+
   /** Like `hydrate`, but the run waits until the cache has room, so that a burst of woken runs cannot exhaust the memory. */
   hydrateSoon(slot: RunSlot, reason: WakeReason = "event"): void {
+    slot.isOnlyRead = false;
     if (!this.#mayHydrate(slot)) return;
     slot.progress.becomeBacklog();
     slot.releaseRunId();
@@ -341,6 +366,7 @@ export class CachedRuns {
   /** Passes an event, such as a signal, to the run's executor. An evicted run is hydrated, which reads the event too. */
   append(slot: RunSlot, event: RunEvent): void {
     const { run, executor, progress } = slot;
+    slot.isOnlyRead = false;
     if (slot.buffered !== null) slot.buffered.push(event);
     else if (executor !== null && this.#mustWaitAfterGrowth(slot, event)) {
       this.#eviction.left(slot);
@@ -497,8 +523,7 @@ export class CachedRuns {
     slot.dropExecutor();
     if (isBacklog) slot.progress.becomeBacklog();
     else slot.progress.becomeEvicted(seq);
-    for (const task of slot.tasks.values()) task.abandon(EVICTED);
-    slot.tasks.clear();
+    abandonTasks(slot);
     if (isBacklog) {
       slot.releaseRunId();
       return;
@@ -521,6 +546,11 @@ function waitsForMemory(slot: RunSlot): boolean {
   const steps = [...evictedStepsOf(slot)];
   const isQueued = steps.length > 0 && steps.every(({ placement }) => placement.isWaiting);
   return slot.progress.state === "backlog" && (slot.isWoken || !isQueued);
+}
+
+function abandonTasks({ tasks }: RunSlot): void {
+  for (const task of tasks.values()) task.abandon(EVICTED);
+  tasks.clear();
 }
 
 /** Notes how much heap the input in a run's first event takes. */

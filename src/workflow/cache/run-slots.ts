@@ -1,5 +1,7 @@
 /** RunSlots finds the slot of an active run, and creates one when a suspended run wakes. */
 import type { ActiveRun } from "../../machine/effects.ts";
+import { deferredAfter } from "../../machine/queues.ts";
+import { START_KEY } from "../../model/commands/command.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import { ChurnMap, ChurnSet } from "../../util/churn-map.ts";
 import { RunProgress } from "../execution/run-progress.ts";
@@ -40,6 +42,14 @@ export class RunSlots {
   get(name: RunName): RunSlot | undefined {
     const slot = this.#byWorkflowId.get(name.workflowId);
     return slot?.run.runNumber === name.runNumber ? slot : undefined;
+  }
+
+  /** True if the function of a run has started and waits for its next event, and this node has not loaded the run. */
+  isAsleep(name: RunName): boolean {
+    const run = this.active(name);
+    if (run === undefined || !isRecordedAsSuspended(run) || deferredAfter(run) !== null)
+      return false;
+    return this.get(run)?.isEmpty !== false && run.pending(START_KEY) === undefined;
   }
 
   /** Like `get`, but creates a slot for a suspended run. */

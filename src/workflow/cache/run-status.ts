@@ -114,27 +114,18 @@ export class RunStatusReader {
     return this.#slots.blocked();
   }
 
-  /** Returns a run's status and pending operations. Hydrates the run if needed, unless it sleeps and would go another way. */
+  /** Returns a run's status and pending operations. Hydrates the run if needed. */
   async inspect(run: RunName): Promise<RunInspection> {
     const active = this.#slots.active(run);
-    const isInDoubt = active !== undefined && this.sleepingRuns.isInDoubt(active);
-    const staysAsleep =
-      isInDoubt && (await this.sleepingRuns.readAsleep(active, () => {})) !== null;
     const waitingFor = this.waitingFor(run);
     const hasCode = active && this.#cachedRuns.definitionOf({ run: active }) !== undefined;
     // A run that waits in a queue or for memory has nothing in flight, so it is not worth loading. In the other two cases it
     // cannot be loaded.
     const isHere =
       !this.#cachedRuns.isStopped && hasCode && waitingFor !== "queue" && waitingFor !== "memory";
-    const slot = isHere && !staysAsleep ? this.#slots.wake(run) : undefined;
-    if (slot !== undefined) {
-      this.#cachedRuns.hydrate(slot);
-      if (!slot.isSettled()) {
-        await new Promise<void>((resolve) => {
-          slot.whenSettled(resolve);
-        });
-      }
-    }
+    const slot = isHere ? this.#cachedRuns.read(run) : undefined;
+    if (slot?.isSettled() === false)
+      await new Promise<void>((resolve) => slot.whenSettled(resolve));
     const blockingError = this.blockingError(run);
     const unconsumed = this.#slots.get(run)?.executor?.signals.unconsumed();
     return {
@@ -151,21 +142,38 @@ export class RunStatusReader {
     return (this.#slots.get(run)?.executor ?? null) === null;
   }
 
-  /** Returns the operations of a run's function; undefined if it is not cached, or is guessing. */
+  /** True if a run sleeps, and its function on this node is not in memory or has not got as far. */
+  isAsleep(run: RunName): boolean {
+    const slot = this.#slots.get(run);
+    return (
+      this.#slots.isAsleep(run) || (slot?.isOnlyRead === true && slot.executor?.state !== "idle")
+    );
+  }
+
+  lacksOperation(run: RunName): boolean {
+    return this.#slots.get(run)?.executor?.state === "waitingForKey";
+  }
+
+  /** Returns the operations of a run's function; undefined if it is not cached, or they may not be those of the run. */
   operationsOf(run: RunName): RunExecutor["operations"] | undefined {
     const executor = this.#slots.get(run)?.executor;
-    return executor?.patches?.isGuessing === true ? undefined : executor?.operations;
+    return executor && !isInDoubt(executor) ? executor.operations : undefined;
   }
 
   /** Returns the keys of a run's pending operations, if it is cached; otherwise those of its steps in the leader's backlog. */
   pendingKeys(run: RunName): readonly string[] {
     const slot = this.#slots.get(run);
-    // A guessing function may have created the operations of the wrong branch. The caller still has those that the state knows.
-    if (slot?.executor?.patches?.isGuessing === true) return [];
+    // The caller still has the operations that the state knows.
+    if (slot?.executor && isInDoubt(slot.executor)) return [];
     const pending: Iterable<{ key: string }> =
       slot?.executor?.operations.pending() ?? evictedStepsOf(slot);
     return Array.from(pending, ({ key }) => key);
   }
+}
+
+/** True if a function may have created other operations than its run did: it is guessing, or it lacks the one of its next event. */
+function isInDoubt({ patches, state }: RunExecutor): boolean {
+  return patches?.isGuessing === true || state === "waitingForKey";
 }
 
 /** What one node knows about the pending steps of a run. */
@@ -224,7 +232,6 @@ export type QueryResult<T> =
 interface RunQueryOptions<T> {
   readonly slots: RunSlots;
   readonly cachedRuns: CachedRuns;
-  readonly sleepingRuns: SleepingRuns;
   /** Reads the answer from the executor. Called between two turns, so that it never sees a half-processed event. */
   readonly question: (executor: RunExecutor) => T;
 }
@@ -234,26 +241,20 @@ export async function queryRun<T>(
   run: RunName,
   options: RunQueryOptions<T>,
 ): Promise<QueryResult<T>> {
-  const { slots, cachedRuns, sleepingRuns, question } = options;
+  const { slots, cachedRuns, question } = options;
   const active = slots.active(run);
   if (active === undefined) return { type: "moved" };
   if (cachedRuns.definitionOf({ run: active }) === undefined) {
     return { type: "unable", blockedBy: null };
   }
-  if (sleepingRuns.isInDoubt(active)) {
-    const asleep = await sleepingRuns.readAsleep(active, question);
-    if (asleep !== null) return { type: "answered", answer: asleep.answer };
-    // The node may have stopped meanwhile, and would never load the run.
-    if (cachedRuns.isStopped) throw new RuntimeClosedError();
-  }
-  const slot = slots.wake(run);
+  const slot = cachedRuns.read(run);
   if (slot === undefined) return { type: "moved" };
-  cachedRuns.hydrate(slot);
   const through = active.lastSeq;
   return new Promise((resolve, reject) => {
     const check = (): void => {
       const { executor, blockedBy } = slot;
-      if (slots.get(run) !== slot) resolve({ type: "moved" });
+      if (cachedRuns.isStopped) reject(new RuntimeClosedError());
+      else if (slots.get(run) !== slot) resolve({ type: "moved" });
       else if (blockedBy !== null) resolve({ type: "unable", blockedBy });
       else if (executor === null) resolve({ type: "moved" });
       else if (isBehind(slot, through)) wait();
@@ -269,7 +270,7 @@ export async function queryRun<T>(
     };
     const wait = (): void => {
       slot.onSettled ??= [];
-      slot.onSettled.push({ through, notify: check });
+      slot.onSettled.push({ through, notify: check, isQuery: true });
     };
     if (slot.isSettled(through)) check();
     else wait();

@@ -3,22 +3,16 @@
  * be a month away. So a new leader replays a sample of the suspended runs of each workflow version, in memory and without any effect.
  *
  * - If a history does not fit the code, the leader loads that run, which is then blocked as usual.
- * - If a run would go another way from where it sleeps, it is only reported. Loading it would execute the new code, which may be a mistake.
+ * - If a run would go another way from where it sleeps, it is only reported. The new way may be a mistake, such as an early charge.
  *
  * The leader sends its report to the other nodes, and each drops it when the next term starts.
- *
- * An operator will look at the runs of a reported version, and `raftwork replay` looks at all of them. That must not execute the code
- * either, so `readAsleep` answers for such a run from a replay in memory.
  */
 import type { ActiveRun } from "../../machine/effects.ts";
-import { deferredAfter } from "../../machine/queues.ts";
 import { isBuiltIn, isGraph } from "../../model/base/names.ts";
-import { START_KEY } from "../../model/commands/command.ts";
 import { failureOf } from "../../model/failure.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { TimerHandle } from "../../util/scheduler.ts";
 import { ReplayedRun } from "../execution/ended-runs.ts";
-import type { RunExecutor } from "../execution/executor.ts";
 import { knownFromState, type Verdict, verdictOf } from "../execution/replay-verdict.ts";
 import type { CachedRuns } from "./cached-runs.ts";
 import type { EngineOptions } from "./engine-options.ts";
@@ -42,8 +36,6 @@ export interface SampledRun extends RunName {
 /** What a leader has found so far. */
 export interface SampleReport {
   readonly term: number;
-  /** The workflow versions with a finding. They stay when the sampled runs have woken, because others sleep on. */
-  readonly versions: readonly string[];
   readonly runs: readonly SampledRun[];
 }
 
@@ -75,8 +67,6 @@ export class SleepingRuns {
   readonly #options: SleepingRunsOptions;
   /** The newest term that this node knows. The report belongs to it. */
   #term = 0;
-  /** The versions in which any leader has had a finding. They outlast the term, because the next leader may have the same code. */
-  readonly #versions = new Set<string>();
   /** By workflow id. */
   #found = new Map<string, SampledRun>();
   /** The replays of this leader's check; null on a follower. A check goes on only while its own set is here. */
@@ -84,8 +74,6 @@ export class SleepingRuns {
   /** Not a timer of `housekeeping`, which a test's clock would jump over. */
   #checkTimer: TimerHandle | null = null;
   #sendTimer: TimerHandle | null = null;
-  /** The last call of `readAsleep`. They take turns, because each has a whole history in memory. */
-  #reading: Promise<unknown> = Promise.resolve();
 
   constructor(options: SleepingRunsOptions) {
     this.#options = options;
@@ -101,13 +89,14 @@ export class SleepingRuns {
   definitionAdded(workflowName: string, workflowVersion: number): void {
     if (this.#check === null) return;
     const version = versionOf({ workflowName, workflowVersion });
+    const hasReported = this.#sendTimer !== null;
     for (const found of this.#found.values())
       if (found.version === version) this.#found.delete(found.workflowId);
     this.stop();
     this.#check = new Set();
     // Workflows are registered many at a time, and choosing a sample visits every run.
     this.#checkTimer = this.#options.scheduler.setTimeout(() => this.#startCheck(), 0);
-    if (this.#versions.size > 0) this.#send();
+    if (hasReported) this.#send();
   }
 
   /** Abandons the check, and stops sending its report. */
@@ -121,13 +110,12 @@ export class SleepingRuns {
 
   /** Drops the report of an earlier term, because the next leader may have other code. */
   termKnown(term: number): void {
-    if (term > this.#term) this.receive({ term, versions: [], runs: [] });
+    if (term > this.#term) this.receive({ term, runs: [] });
   }
 
-  receive({ term, versions, runs }: SampleReport): void {
+  receive({ term, runs }: SampleReport): void {
     if (term < this.#term) return;
     this.#term = term;
-    for (const version of versions) this.#versions.add(version);
     this.#found = new Map(runs.map((run) => [run.workflowId, run]));
   }
 
@@ -153,35 +141,6 @@ export class SleepingRuns {
     return [...this.#found.values()].flatMap((found) => this.findingOf(found) ?? []);
   }
 
-  /** True if the function of a run has started and waits for its next event, and this node has not loaded the run. */
-  isAsleep(name: RunName): boolean {
-    const run = this.#options.slots.active(name);
-    if (run === undefined || !isRecordedAsSuspended(run) || deferredAfter(run) !== null)
-      return false;
-    const isLoaded = this.#options.slots.get(run)?.isEmpty === false;
-    return !isLoaded && run.pending(START_KEY) === undefined;
-  }
-
-  /** True if a run sleeps in a version with a finding. A caller that only reads it must then try `readAsleep` before it loads the run. */
-  isInDoubt(run: ActiveRun): boolean {
-    return this.#versions.size > 0 && this.#versions.has(versionOf(run)) && this.isAsleep(run);
-  }
-
-  /** Reads the function of a run that would go another way, from a replay in memory. Returns null if the run can be loaded without harm. */
-  readAsleep<T>(
-    run: ActiveRun,
-    read: (executor: RunExecutor) => T,
-  ): Promise<{ readonly answer: T } | null> {
-    const reading = this.#reading.then(() =>
-      // A caller is waiting, so the function gets no time for non-durable awaits.
-      this.#replay(run, { foreignAwaitMs: 0 }, ({ outcome }, executor) =>
-        outcome === "same" || executor.blockedBy !== null ? null : { answer: read(executor) },
-      ),
-    );
-    this.#reading = reading.catch(() => {});
-    return reading;
-  }
-
   #startCheck(): void {
     const { settings, guard, scheduler, onFatal } = this.#options;
     // After repeated crashes, nothing is executed that need not be. The check itself may have been their cause.
@@ -197,7 +156,7 @@ export class SleepingRuns {
 
   /** Returns the sample of all versions, the shortest histories first. */
   #sample(): Candidate[] {
-    const { runs, guard, settings } = this.#options;
+    const { runs, slots, guard, settings } = this.#options;
     const byVersion = new Map<string, ActiveRun[]>();
     const suspected = new Set<string>();
     for (const run of runs.activeRuns()) {
@@ -209,7 +168,7 @@ export class SleepingRuns {
       byVersion.get(version)?.push(run);
     }
     const bytesMax = (settings.maxResidentBytes ?? Infinity) / 2;
-    const fits = (run: ActiveRun): boolean => run.historyBytes <= bytesMax && this.isAsleep(run);
+    const fits = (run: ActiveRun): boolean => run.historyBytes <= bytesMax && slots.isAsleep(run);
     return [...byVersion]
       .filter(([version]) => !suspected.has(version))
       .flatMap(([, all]) => spread(all.filter(fits)).map((run) => ({ run, sleeping: all.length })))
@@ -231,51 +190,42 @@ export class SleepingRuns {
         [batch, bytes] = [[], run.historyBytes];
       }
       if (this.#check !== check) return;
-      const report = (verdict: Verdict, { blockedBy }: RunExecutor): void => {
-        if (verdict.outcome !== "same") this.#report(candidate, verdict, blockedBy !== null);
-      };
-      batch.push(this.#replay(run, { check }, report));
+      batch.push(this.#checkOne(candidate, check));
     }
     await Promise.all(batch);
   }
 
-  /** Replays a run in memory and passes the verdict on. Returns null if the run has no definition here, or has woken meanwhile. */
-  async #replay<T>(
-    run: ActiveRun,
-    { check, ...overrides }: { check?: Set<ReplayedRun>; foreignAwaitMs?: number },
-    use: (verdict: Verdict, executor: RunExecutor) => T,
-  ): Promise<T | null> {
+  /** Replays a run in memory, unless it has no definition here, and reports it if it does not fit and is still asleep. */
+  async #checkOne(candidate: Candidate, check: Set<ReplayedRun>): Promise<void> {
     const { cachedRuns, slots, settings, scheduler, guard } = this.#options;
+    const { run } = candidate;
     const { lastSeq } = run;
     const isWanted = (): boolean =>
-      (check === undefined || check === this.#check) &&
-      slots.active(run) === run &&
-      run.lastSeq === lastSeq &&
-      this.isAsleep(run);
+      check === this.#check && slots.active(run) === run && run.lastSeq === lastSeq;
     const definition = cachedRuns.definitionOf({ run });
     const events = definition && (await cachedRuns.readHistory(run, isWanted));
-    if (definition === undefined || !events) return null;
-    const quiet = { verifyDeterminism: "off", callGuard: undefined } as const;
+    if (definition === undefined || !events || !isWanted()) return;
     const replayed = new ReplayedRun({
       run,
       definition,
-      settings: { ...settings, ...quiet, ...overrides },
+      settings: { ...settings, verifyDeterminism: "off", callGuard: undefined },
       scheduler,
       guard,
     });
-    check?.add(replayed);
+    check.add(replayed);
     try {
       const verdict = await verdictOf(replayed, knownFromState(run, events), isGraph(definition));
       await replayed.afterTurn();
-      return isWanted() ? use(verdict, replayed.executor) : null;
+      if (verdict.outcome !== "same" && isWanted())
+        this.#report(candidate, verdict, replayed.executor.blockedBy !== null);
     } finally {
-      check?.delete(replayed);
+      check.delete(replayed);
       replayed.close();
     }
   }
 
   #report({ run, sleeping }: Candidate, verdict: Verdict, isBlocked: boolean): void {
-    const { cachedRuns, slots, logger, settings } = this.#options;
+    const { cachedRuns, logger, settings } = this.#options;
     const { workflowId, runNumber, workflowName, workflowVersion, lastSeq } = run;
     const outcome = isBlocked ? "blocked" : "diverges";
     const cause = `Would go another way: ${verdict.reason}`;
@@ -283,13 +233,11 @@ export class SleepingRuns {
     const isFirst = ![...this.#found.values()].some((found) => found.version === version);
     const found = { workflowId, runNumber, version, lastSeq, sleeping };
     this.#found.set(workflowId, { ...found, outcome, cause, divergedAt });
-    this.#versions.add(version);
     if (isFirst) {
       const reason = failureOf(verdict.reason, settings.redactErrors !== false).message;
       logger.warn({ workflowName, workflowVersion, sleeping, workflowId, outcome, reason }, FOUND);
     }
-    const slot = isBlocked ? slots.wake(run) : undefined;
-    if (slot !== undefined) cachedRuns.hydrateSoon(slot, "backlog");
+    if (isBlocked) cachedRuns.read(run);
     this.#send();
   }
 
@@ -298,7 +246,7 @@ export class SleepingRuns {
     const { housekeeping, sendSample } = this.#options;
     if (this.#sendTimer !== null) housekeeping.clearTimeout(this.#sendTimer);
     this.#sendTimer = housekeeping.setTimeout(() => {
-      sendSample({ term: this.#term, versions: [...this.#versions], runs: this.findings() });
+      sendSample({ term: this.#term, runs: this.findings() });
       this.#send(RESEND_MS);
     }, delayMs);
   }
@@ -307,7 +255,7 @@ export class SleepingRuns {
 /** Returns the sentence that tells an operator how far a finding may reach. */
 export function noteOn({ sleeping }: SampledRun): string {
   const runs = sleeping === 1 ? "1 run sleeps" : `${sleeping.toLocaleString("en")} runs sleep`;
-  return `Found in a sample: ${runs} in this version, and \`raftwork replay\` checks them all`;
+  return `Found in a sample: ${runs} in this version, and \`raftwork replay\` checks them all. Roll back, or add a marker, before they wake`;
 }
 
 function versionOf({

@@ -11,6 +11,7 @@ import { TIMEOUT_KEY } from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { ReplayedRun } from "./ended-runs.ts";
 import type { RunExecutor } from "./executor.ts";
+import type { Operation } from "./operation.ts";
 import { isPatchKey } from "./patches.ts";
 import { isRunEnding } from "./run-ending.ts";
 import { describeThrown } from "./run-inspector.ts";
@@ -216,14 +217,14 @@ function divergence(
   const missing = executor.call.graph?.findMissing?.();
   if (missing) return `${missing.id} would become a dead letter: ${String(missing.error)}`;
   const { operations } = executor;
-  const { ending, fork } = executor.call;
+  const { ending } = executor.call;
   const known = new Set(run.pending);
   // A node does not list the waits of a graph's interpreter.
   const isKnown = (key: string): boolean =>
     known.has(key) || (isOfGraph && INTERPRETER_WAIT.test(key));
   const unknown = [...operations.pending()].filter(({ key }) => !isKnown(key));
   const added = unknown.map(({ key }) => key);
-  const dropped = run.pending.filter((key) => !operations.isCreated(key) && !fork?.buffers(key));
+  const dropped = droppedKeys(executor, run.pending);
   const ends = `the code ${ending?.type === "RunFail" ? "fails" : "ends"} the run`;
   if (dropped.length > 0) {
     const instead = ending === null ? `the code waits for ${listed(added)}` : ends;
@@ -236,8 +237,28 @@ function divergence(
   if (ending !== null) return ends;
   // A leader suspends a run only when it has nothing to start.
   const isAsleep = run.suspendedThrough === run.events.length - 1 && !hasNewBranch;
-  const started = keysOf(unknown.filter(({ work }) => WORK_KINDS[work.type].hasEffect));
+  const started = keysOf(unknown.filter((one) => needsLeader(one) && one.work.type !== "timer"));
   return isAsleep && started.length > 0 ? `the code also waits for ${listed(started)}` : null;
+}
+
+/** True if the function of a suspended run has consumed its history, and would not wait where the run does, unless a marker says so. */
+export function wouldLeaveSleep(executor: RunExecutor): boolean {
+  const { run, call, operations, patches, consumedThrough } = executor;
+  if (consumedThrough !== run.suspendedThrough || consumedThrough !== run.lastSeq) return false;
+  if (patches?.isOpen === true) return false;
+  if (droppedKeys(executor, knownFromState(run, []).pending).length > 0) return true;
+  if (patches?.hasUnrecorded === true || patches?.isGuessing === true) return false;
+  const isNew = (one: Operation): boolean => needsLeader(one) && run.pending(one.key) === undefined;
+  return call.ending !== null || [...operations.pending()].some(isNew);
+}
+
+function needsLeader({ work }: Operation): boolean {
+  return WORK_KINDS[work.type].hasTask && !WORK_KINDS[work.type].isMarker;
+}
+
+/** Returns those of the run's pending operations that the function has not created. */
+function droppedKeys({ operations, call }: RunExecutor, pending: readonly string[]): string[] {
+  return pending.filter((key) => !operations.isCreated(key) && call.fork?.buffers(key) !== true);
 }
 
 /** Returns the first few of these names. */

@@ -19,6 +19,8 @@ export interface SettledWaiter {
   /** Seq through which events must be consumed. A fixed bound, because a busy run may never consume all of them. */
   readonly through: number;
   readonly notify: () => void;
+  /** True for a query, which is also notified when the node stops. */
+  readonly isQuery?: true;
 }
 
 /** Outlives the run's executors, so that tasks and waiters survive an eviction or a replay. */
@@ -37,6 +39,8 @@ export class RunSlot {
   isRecovering = false;
   /** True while the run waits in the WakeQueue because of an event or a timer, so that further events do not queue it again. */
   isWoken = false;
+  /** True if the run was loaded from its sleep only to be read, and nothing has woken it since. */
+  isOnlyRead = false;
   /** True if the run found memory short when it started or grew, and has not been executed since, as far as this node knows. */
   waitsForHeap = false;
   /** Number of the run's ancestors. It is not stored, so it is at most 1 in a slot that was created after the run's start. */

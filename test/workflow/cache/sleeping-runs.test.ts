@@ -257,18 +257,29 @@ test("a run that would go another way no longer needs attention once it has gone
   expect(await app.flagged()).toHaveLength(6);
 });
 
-test("looking at a run starts nothing in the seconds before the next leader has checked", async () => {
-  await using app = await sleepers(TestCluster, sleeps);
-  await app.deploy(changed(sleeps, mails));
-  const cluster = app.runtime as TestCluster;
-  const first = await cluster.kill(await cluster.leader());
-  const second = await cluster.leader();
-  for (const id of IDS) await cluster.getRun(id).describe();
-  // The follower that has answered leads next.
-  await cluster.kill(second);
-  await cluster.restart(first);
-  await cluster.sleep("1m");
-  expect(app.effects).toEqual([]);
+describe.each(BAD)("after a deployment that $change", ({ before, after }) => {
+  test("looking at a run starts nothing, before the check and after the node that has looked becomes the leader", async () => {
+    await using app = await sleepers(TestCluster, before);
+    const cluster = app.runtime as TestCluster;
+    const lengths = await app.lengths();
+    await cluster.restart({ workflows: [app.release(after)] });
+    for (const nodeId of cluster.nodeIds) {
+      for (const id of IDS) await cluster.getRun(id).describe();
+      await cluster.restart(await cluster.leader());
+      await cluster.restart(nodeId);
+    }
+    await cluster.sleep("1m");
+    expect([app.effects, await app.lengths()]).toEqual([[], lengths]);
+  });
+
+  test("looking at a run on the leader starts nothing, although the check is off", async () => {
+    await using app = await sleepers(TestRuntime, before, { checkSleepingRuns: false });
+    await app.deploy(after);
+    for (const id of IDS) await app.runtime.getRun(id).describe();
+    await app.deploy(before);
+    for (const id of IDS) await app.runtime.getRun(id).describe();
+    expect([app.effects, await app.flagged()]).toEqual([[], []]);
+  });
 });
 
 test("a workflow that is registered long after the election is checked then", async () => {
