@@ -45,7 +45,7 @@ export interface BulkRequest {
   readonly do: "fork" | "retry" | "complete" | "fail" | "discard" | "dismiss" | "delete";
   /** The cause as the caller saw it. If it has more runs or a later failure, nothing is done. */
   readonly confirmed?: Pick<CauseAnswer, "count" | "lastFailedAt"> | undefined;
-  /** Only for `complete`: the result of each step, as JSON. */
+  /** Only for `complete`, which requires it: the result of each step as JSON, or null if the workflow does not read it. */
   readonly value?: unknown;
   /** Only for `retry`: do not skip the parked steps that have had their effect. @defaultValue false */
   readonly repeatEffects?: boolean | undefined;

@@ -145,7 +145,9 @@ test.each([1440, 390])("no button repeats an effect without asking, at %i px", a
 
   await page.goto(server.url);
   await button("Complete all 2").click();
-  await page.getByLabel("Value (JSON, optional)").fill('"by hand"');
+  await button("Complete the parked steps of 2 runs").click();
+  expect(await page.locator("dialog textarea:invalid").count()).toBe(1);
+  await page.getByLabel("Value (JSON").fill('"by hand"');
   await check("effect-complete");
   await button("Complete the parked steps of 2 runs").click();
   for (const id of ["all-1", "all-2"]) expect(await endOf(runtime, id)).toEqual(["by hand"]);
@@ -193,6 +195,10 @@ test("the command completes a cause whose steps have had their effect, or repeat
   ledger.isFixed = true;
   await shell.run(`raftwork retry --cause ${id} --repeat-effects`);
   expect(await endOf(runtime, "c")).toEqual(["marked"]);
+
+  await parkInvoices(runtime, ["d"]);
+  await shell.run(`raftwork complete --cause ${id} null`);
+  expect(await endOf(runtime, "d")).toEqual([null]);
 });
 
 test("`fork --cause` says what repairs blocked runs", async () => {

@@ -91,12 +91,12 @@ test("each parked step of a cause is completed with the value, and each run is a
   expect(audited.map(({ fields }) => String(fields["workflowId"])).sort()).toEqual(["a", "b"]);
 });
 
-test("a cause of steps that ran out of attempts is completed too, also without a value", async () => {
+test("a cause of steps that ran out of attempts is completed too, also with null", async () => {
   await using served = await openServed([payment]);
   await parkPayments(served.runtime, "a");
   expect(repairOf(await causeOf(served))).toBe("retry");
-  await repair(served, { do: "complete" });
-  expect(await endOf(served.runtime, "a")).toBeUndefined();
+  await repair(served, { do: "complete", value: null });
+  expect(await endOf(served.runtime, "a")).toBeNull();
   expect(bank.isUp).toBe(false);
 });
 
@@ -117,6 +117,7 @@ test("failing a cause fails each parked step of a run", async () => {
 
 test.each([
   { body: { do: "complete", value: "x".repeat(2 ** 20) }, status: 413, text: "payloadBytesMax" },
+  { body: { do: "complete" }, status: 400, text: "null if the workflow does not read it" },
   { body: { do: "retry", value: 1 }, status: 400, text: "value only with complete" },
   { body: { do: "fail", repeatEffects: true }, status: 400, text: "repeatEffects only with retry" },
 ])("a bad request changes no run ($text)", async ({ body, status, text }) => {

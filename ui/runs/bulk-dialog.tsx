@@ -93,8 +93,8 @@ export function BulkDialog({
       {preview.view}
       {action === "complete" && (
         <label>
-          Value (JSON, optional)
-          <textarea name="value" rows={5} spellcheck={false} />
+          Value (JSON, or null if the workflow does not read it)
+          <textarea name="value" rows={5} spellcheck={false} required />
         </label>
       )}
       {action === "retry" && cause.hasEffect === true && (

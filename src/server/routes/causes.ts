@@ -51,6 +51,11 @@ const bulkBody: v.GenericSchema<unknown, BulkRequest> = v.pipe(
     (body) => body.do === "complete" || body.value === undefined,
     "Expected value only with complete",
   ),
+  // The value of a completed step cannot be corrected, so it is not left to a default for many runs at once.
+  v.check(
+    (body) => body.do !== "complete" || body.value !== undefined,
+    "Expected value with complete: what the steps return, or null if the workflow does not read it",
+  ),
   v.check(
     (body) =>
       (body.do === "retry" && body.children === undefined) || body.repeatEffects === undefined,
