@@ -230,7 +230,7 @@ async function forkCause(cause: string, flags: ForkFlags): Promise<void> {
   }
   const preview = await readPreview();
   const { runs } = preview;
-  if (runs === 0 && !preview.skippedChildren) {
+  if (runs === 0 && !preview.skippedChildren && !preview.skippedEffects) {
     const { causes } = await client.request<CausesAnswer>("/causes");
     const reason = causes.find(({ id }) => id.startsWith(cause))?.reason;
     const isBlocked = reason === "blocked" || reason === "diverges" || reason === "definition";

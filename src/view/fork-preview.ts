@@ -44,6 +44,8 @@ export interface ForkPreviewAnswer {
   readonly handledChildren: number;
   /** Number of such children that the repair of a cause would skip. They are not among `runs`. */
   readonly skippedChildren: number;
+  /** Number of runs that the repair of a cause would skip, because a step has had its effect. They are not among `runs`. Absent if none. */
+  readonly skippedEffects?: number | undefined;
   /** Number of children that are no longer stored, and may start over. */
   readonly missingChildren: number;
   /** Number of runs whose fork would be refused. */
@@ -126,7 +128,7 @@ export function previewTexts(preview: ForkPreviewAnswer): {
   const { runs, isComplete, failureHandlers, refused, refusal } = preview;
   const handled = failureHandlers === 1 ? "1 run" : `${failureHandlers} runs`;
   const undone = `An onFailure workflow was started for ${handled}. A fork keeps the steps that it may have undone.`;
-  const { handledChildren, skippedChildren, missingChildren } = preview;
+  const { handledChildren, skippedChildren, skippedEffects = 0, missingChildren } = preview;
   const note = (count: number, one: string, many: string): string[] =>
     count > 0 ? [count === 1 ? one : many] : [];
   const notes = [
@@ -139,6 +141,11 @@ export function previewTexts(preview: ForkPreviewAnswer): {
       skippedChildren,
       "1 child would be skipped: its parent may have made up for the failure. Fork or dismiss it by its id.",
       `${skippedChildren} children would be skipped: their parents may have made up for the failures. Fork or dismiss them by their ids.`,
+    ),
+    ...note(
+      skippedEffects,
+      "1 run would be skipped: its fork would repeat a step that has had its effect. If that is safe, fork it by its id.",
+      `${skippedEffects} runs would be skipped: their forks would repeat a step that has had its effect. If that is safe, fork them by their ids.`,
     ),
     ...note(
       missingChildren,

@@ -201,6 +201,25 @@ test("the command completes a cause whose steps have had their effect, or repeat
   expect(await endOf(runtime, "d")).toEqual([null]);
 });
 
+test("the command and the page say that a fork of a cause would skip a run with an effect", async () => {
+  await using served = await openServed([invoice]);
+  const { runtime, server } = served;
+  const shell = new Shell(server.url);
+  onTestFinished(() => shell.close());
+  await parkInvoices(runtime, ["a"]);
+  await runtime.getRun("a").failStep("mark");
+  await endOf(runtime, "a");
+  const { id } = JSON.parse(await shell.run("raftwork causes --json")) as { id: string };
+  expect(await shell.run(`raftwork fork --cause ${id} --dry-run`)).toMatch(
+    /^0 runs .*\n1 run would be skipped.*\n$/,
+  );
+
+  const { page } = await openPage(browser, server.url);
+  onTestFinished(() => page.context().close());
+  await page.getByRole("button", { name: "Resume 1 run", exact: true }).click();
+  await page.getByRole("dialog").getByText("1 run would be skipped").waitFor();
+});
+
 test("`fork --cause` says what repairs blocked runs", async () => {
   await using served = await openServed([changedCode("new")], {}, undefined, startUnderOldCode);
   const shell = new Shell(served.server.url);

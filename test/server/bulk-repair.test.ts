@@ -4,6 +4,7 @@ import { defineWorkflow } from "raftwork";
 import { expect, test } from "vitest";
 import type { CausesAnswer, RunsAnswer } from "../../src/http/answers.ts";
 import { type BulkAnswer, bulkOutcomes, repairOf } from "../../src/view/causes.ts";
+import { type ForkPreviewAnswer, previewTexts } from "../../src/view/fork-preview.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { changedCode, startUnderOldCode } from "./support/changed-code.ts";
@@ -59,6 +60,24 @@ test("a fork of a cause skips a run whose step has had its effect, and a preview
 
   const fork = await served.runtime.getRun("a").fork();
   expect(await fork.waitForCompletion()).toEqual(["marked"]);
+});
+
+test("the preview of a cause leaves out the runs that its fork skips, and that of a list does not", async () => {
+  await using served = await openServed([invoice]);
+  await parkInvoices(served.runtime, ["a", "b"]);
+  await repair(served, { do: "fail" });
+  for (const id of ["a", "b"]) await endOf(served.runtime, id);
+  const preview = async (body: object) =>
+    (await served.post<ForkPreviewAnswer>("/forks/preview", body)).body;
+  const ofCause = await preview({ cause: (await causeOf(served)).id });
+  expect(ofCause).toMatchObject({ runs: 0, skippedEffects: 2, repeated: [], newKeys: [] });
+  expect(previewTexts(ofCause).notes).toEqual([expect.stringContaining("2 runs would be skipped")]);
+  const report = await repair(served, { do: "fork" });
+  expect(await report()).toMatchObject({ done: 0, skippedEffects: 2 });
+
+  const ofList = await preview({ runs: [{ workflowId: "a", runNumber: 1 }] });
+  expect(ofList).toMatchObject({ runs: 1, repeated: [{ name: "mark" }] });
+  expect(previewTexts(ofList).notes).toEqual([]);
 });
 
 test("steps that a plain retry repeats do not share a cause with those that it skips", async () => {

@@ -9,6 +9,7 @@ import { isDeepStrictEqual } from "node:util";
 import { eachConcurrently } from "../../api/bulk.ts";
 import type { DeadLetter } from "../../api/description.ts";
 import type { WorkflowRun } from "../../api/run.ts";
+import type { ForkRequest } from "../../api/service.ts";
 import { RaftworkError, WorkflowNotFoundError } from "../../errors/index.ts";
 import type { Value } from "../../http/answers.ts";
 import { RequestRefusedError } from "../../http/errors.ts";
@@ -226,16 +227,12 @@ export class BulkOperation {
 
   /** Forks a run, unless that would repeat a step which `whenUnstorable` has parked after its effect. */
   async #fork(name: RunName, { node, client, auditRun }: BulkCall): Promise<void> {
-    const { reader, callContext } = node.core.group;
+    const { reader } = node.core.group;
     const { workflowId } = name;
     const { children, afterFailure } = this.request;
     const [handle, options] = [client.runAt(name), { queued: true, children, afterFailure }];
-    const source = reader.findRun(workflowId, name.runNumber);
-    if (source?.leftParked !== undefined) {
-      const { request } = await handle.checkedFork(options);
-      const plan = await previewFork(source, request, callContext.historyParts(node.bounds()));
-      if (plan.unstored.length > 0) return this.#skipEffect();
-    }
+    const { request } = await handle.checkedFork(options);
+    if (await repeatsEffect(node, name, request)) return this.#skipEffect();
     const runNumber = (await handle.fork(options)).runNumber ?? 0;
     const startedAt = reader.findRun(workflowId, runNumber)?.startedAt ?? node.asOf().time;
     this.#open.add({ workflowId, runNumber, startedAt, historyLength: 0 });
@@ -351,6 +348,22 @@ export class BulkOperation {
     };
     return { answer, failed };
   }
+}
+
+/**
+ * Returns true if a fork would repeat a step which `whenUnstorable` has parked after its effect. The fork of a cause skips such a run.
+ * @throws as that fork would.
+ */
+export async function repeatsEffect(
+  node: ServedNode,
+  { workflowId, runNumber }: RunName,
+  request: ForkRequest,
+): Promise<boolean> {
+  const { reader, callContext } = node.core.group;
+  const source = reader.findRun(workflowId, runNumber);
+  if (source?.leftParked === undefined) return false;
+  const plan = await previewFork(source, request, callContext.historyParts(node.bounds()));
+  return plan.unstored.length > 0;
 }
 
 /** Returns the value of a `complete`. @throws as `completeStep` would for each run. */

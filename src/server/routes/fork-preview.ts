@@ -17,6 +17,7 @@ import { previewFork } from "../../workflow/forks/fork-calls.ts";
 import { answeringParent, parentOf } from "../../workflow/forks/fork-relatives.ts";
 import { afterFailure, childrenChoice, runSelection } from "../base/query-schemas.ts";
 import type { ServedNode } from "../base/served-node.ts";
+import { repeatsEffect } from "./bulk-operations.ts";
 import { causeId, checkCauseVisible } from "./causes.ts";
 import { type Route, route } from "./route.ts";
 import { forkBody } from "./run-changes.ts";
@@ -127,15 +128,20 @@ export const forkPreviewRoutes: readonly Route[] = [
           continue;
         }
         if (!preview.hasCapacity()) break;
+        const request = { ...DEFAULT_FORK, children, afterFailure };
+        try {
+          if (cause !== undefined && (await repeatsEffect(node, name, request))) {
+            preview.skipEffect();
+            continue;
+          }
+          await preview.add(name, request);
+        } catch (error) {
+          if (!(error instanceof RaftworkError) || error.retryable) throw error;
+          counts.refused += 1;
+          counts.refusal ??= view.areHidden ? error.code : error.message;
+        }
         counts.runs += 1;
         counts.handledChildren += handled;
-        await preview
-          .add(name, { ...DEFAULT_FORK, children, afterFailure })
-          .catch((error: unknown) => {
-            if (!(error instanceof RaftworkError) || error.retryable) throw error;
-            counts.refused += 1;
-            counts.refusal ??= view.areHidden ? error.code : error.message;
-          });
       }
       return { status: 200, body: { ...counts, ...preview.found() } };
     },
@@ -157,6 +163,7 @@ class Preview {
   /** A child may be listed beside its parent, and is forked once. */
   readonly #visited = new Set<string>();
   #isComplete = true;
+  #skippedEffects = 0;
   readonly #counts = { failureHandlers: 0, missingChildren: 0 };
 
   constructor(node: ServedNode) {
@@ -172,6 +179,7 @@ class Preview {
       ...(this.#caught.length > 0 && { caught: this.#caught.slice(0, NAMES_MAX) }),
       ...(this.#restarted.size > 0 && { restartedChildren: [...this.#restarted.values()] }),
       ...(this.#shared.size > 0 && { sharedNames: [...this.#shared.values()] }),
+      ...(this.#skippedEffects > 0 && { skippedEffects: this.#skippedEffects }),
       isComplete: this.#isComplete && this.#owed.length <= NAMES_MAX,
       ...this.#counts,
     };
@@ -179,9 +187,14 @@ class Preview {
 
   /** Call it before each run. False means that the run is left out, so the preview is incomplete. */
   hasCapacity(): boolean {
-    if (this.#visited.size < RUNS_MAX) return true;
+    if (this.#visited.size + this.#skippedEffects < RUNS_MAX) return true;
     this.#isComplete = false;
     return false;
+  }
+
+  /** Counts a run that the fork of a cause skips. Its history was read, so it counts towards the limit. */
+  skipEffect(): void {
+    this.#skippedEffects += 1;
   }
 
   /** Adds the fork of a run. Throws what that fork would throw. */
