@@ -26,7 +26,8 @@ export const ACTIONS = [
   "throw",
   "block",
 ] as const;
-export type ActionType = (typeof ACTIONS)[number];
+/** The last two are only for the seeds that repair causes. */
+export type ActionType = (typeof ACTIONS)[number] | "unstorable" | "condition";
 
 /** An action has a value for every field, and uses those that its type needs. */
 export interface Action {
@@ -72,7 +73,8 @@ function drawOptions(choose: Choices, type: ActionType): object {
       runTimeout: choose.maybe(choose.duration()),
     };
   }
-  if (type !== "slow" && type !== "failing") return {};
+  if (type === "condition") return { timeout: choose.maybe(choose.duration()) };
+  if (type !== "slow" && type !== "failing" && type !== "unstorable") return {};
   return {
     timeout: choose.maybe(choose.duration()),
     semantics: choose.maybe("atMostOnce"),
@@ -80,6 +82,7 @@ function drawOptions(choose: Choices, type: ActionType): object {
       maximumAttempts: choose.one([1, 2]),
       initialInterval: choose.maybe(choose.duration()),
       whenExhausted: choose.one(["fail", "fail", "park", "park", "pause"]),
+      ...(type === "unstorable" && { whenUnstorable: choose.one(["fail", "park", "park"]) }),
     },
   };
 }
@@ -187,6 +190,12 @@ export class Application {
         this.#callService();
       };
       return ctx.step(name, work, options);
+    },
+    unstorable: (ctx, { name, count, options }) =>
+      times(count, () => ctx.step(name, () => (this.isDown ? new WeakMap() : 1), options)),
+    condition: (ctx, { name, count, options }) => {
+      const since = ctx.now();
+      return ctx.condition(() => count > 1 && ctx.now() > since, { ...options, name });
     },
     stream: (ctx, { name, count }) =>
       ctx.step(

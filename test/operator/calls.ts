@@ -1,11 +1,17 @@
 /** Every public call, with arguments that pay no regard to the state of its target. operator.test.ts checks that none is missing. */
 import type { WorkflowRun, WorkflowRuntime } from "../../src/index.ts";
+import type { NodeCore } from "../../src/runtime/node-core.ts";
+import { ServedNode } from "../../src/server/base/served-node.ts";
+import { BulkOperations } from "../../src/server/routes/bulk-operations.ts";
+import { Causes } from "../../src/server/stats/causes.ts";
+import type { BulkRequest } from "../../src/view/causes.ts";
 import { type Application, type Script, times, WORKFLOWS } from "./application.ts";
 import type { Choices } from "./choices.ts";
 
 /** What one call can use. */
 export interface Desk {
   readonly runtime: WorkflowRuntime;
+  readonly core: NodeCore;
   readonly application: Application;
   readonly choose: Choices;
   /** A run that may or may not exist. */
@@ -252,4 +258,32 @@ export const CALLS: Readonly<Record<string, (desk: Desk) => unknown>> = {
   "cluster.stats": ({ runtime }) => runtime.cluster.stats(),
   "cluster.transfer": ({ runtime }) => runtime.cluster.transfer(),
   "cluster.remove": ({ runtime, choose }) => runtime.cluster.remove(choose.name()),
+};
+
+/** Starts what `POST /bulk` starts, without a server, on any cause. */
+async function repairCause(
+  { runtime, core, choose }: Desk,
+  request: Omit<BulkRequest, "filter">,
+): Promise<void> {
+  const node = new ServedNode(runtime, core);
+  const causes = new Causes(node);
+  try {
+    const ids = (await causes.all(node, false)).map(({ answer }) => answer.id);
+    const body = { ...request, filter: { cause: ids.length > 0 ? choose.one(ids) : "other" } };
+    const view = { isExact: false, areHidden: false };
+    const call = { node, causes, client: runtime, body, view, auditRun: () => {} };
+    await new BulkOperations().start(call as never);
+  } finally {
+    causes.close();
+  }
+}
+
+/** The repairs of a cause. They are apart from `CALLS`, where a new entry changes what every seed draws. */
+export const CAUSE_CALLS: typeof CALLS = {
+  "cause.complete": (desk) =>
+    repairCause(desk, { do: "complete", value: desk.choose.one([null, desk.choose.name()]) }),
+  "cause.retry": (desk) =>
+    repairCause(desk, { do: "retry", repeatEffects: desk.choose.maybe(true) }),
+  "cause.fail": (desk) => repairCause(desk, { do: "fail" }),
+  "cause.fork": (desk) => repairCause(desk, { do: "fork", children: desk.choose.maybe("resume") }),
 };

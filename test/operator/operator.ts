@@ -6,7 +6,7 @@ import * as current from "../../src/index.ts";
 import { HISTORY_LIMITS } from "../../src/model/base/limits.ts";
 import { MemoryArchive, observeGroups } from "../support/memory-archive.ts";
 import { ACTIONS, type ActionType, Application, drawScript, type Script } from "./application.ts";
-import { CALLS } from "./calls.ts";
+import { CALLS, CAUSE_CALLS } from "./calls.ts";
 import { Choices } from "./choices.ts";
 import { type Deployment, Nodes } from "./nodes.ts";
 
@@ -21,6 +21,15 @@ const THEMES: readonly (readonly [calls: RegExp, ...actions: ActionType[]])[] = 
   [/graph/, "wait", "child"],
   [/queue|debounced/, "wait", "continue"],
   [/signal|terminate|dismiss|Handlers/, "wait", "block", "throw"],
+];
+const CAUSE_THEME: (typeof THEMES)[number] = [
+  /cause|Step|run.retry|run.terminate/,
+  "unstorable",
+  "unstorable",
+  "failing",
+  "condition",
+  "saga",
+  "child",
 ];
 const PAUSES_MS = [0, 0, 0, 0.2, 0.5, 5, 5, 5, 5, 5, 30, 30, 800];
 const CALL_COUNT = 60;
@@ -69,11 +78,11 @@ export class Operator {
     await this.nodes.recover();
   }
 
-  async work({ restores = false } = {}): Promise<void> {
+  async work({ restores = false, repairsCauses = false } = {}): Promise<void> {
     const { nodes } = this;
     const choose = this.#choose;
-    const all = Object.keys(CALLS);
-    const [theme, ...ownActions] = choose.one(THEMES);
+    const all = Object.keys({ ...CALLS, ...(repairsCauses && CAUSE_CALLS) });
+    const [theme, ...ownActions] = repairsCauses ? CAUSE_THEME : choose.one(THEMES);
     const themed = ["runtime.startWorkflow", ...all.filter((name) => theme.test(name))];
     const sample = [...themed, ...choose.favourites(all)];
     const actions = [...ownActions, ...ownActions, ...choose.favourites(ACTIONS)];
@@ -100,6 +109,7 @@ export class Operator {
     const choose = this.#choose;
     const nodeId = choose.one(nodes.nodeIds);
     const runtime = nodes.node(nodeId);
+    const core = nodes.core(nodeId);
     let line = `${nodes.clock.scheduler.now().toFixed(1)} ms, ${name}`;
     try {
       // Children, scheduled runs and handlers have ids that only a listing shows.
@@ -113,8 +123,9 @@ export class Operator {
         known.length > 0 ? choose.one(known) : { workflowId: choose.name(), runNumber };
       line += ` (${JSON.stringify(target.workflowId.slice(0, 40))}, run ${target.runNumber ?? "newest"})`;
       const run = runtime.getRun(target.workflowId, { runNumber: target.runNumber });
-      const result = await CALLS[name]?.({
+      const result = await (CALLS[name] ?? CAUSE_CALLS[name])?.({
         runtime,
+        core,
         run,
         choose,
         script,
@@ -178,7 +189,7 @@ export async function expireAll(nodes: Nodes): Promise<void> {
 
 /**
  * Runs one seed. Every fiftieth has three nodes, and every tenth a restore. Above 1000, which leaves out the seeds that catch planted
- * bugs, every third has an archive.
+ * bugs, every third has an archive, and every seventh repairs causes.
  */
 export async function operate(seed: number, trace?: OperatorOptions["trace"]): Promise<void> {
   const archive = seed > 1000 && seed % 3 === 0 ? new MemoryArchive() : null;
@@ -186,7 +197,7 @@ export async function operate(seed: number, trace?: OperatorOptions["trace"]): P
   using _ = archive && observeGroups(archive.attach);
   using operator = new Operator(seed, { members: seed % 50 === 0 ? 3 : undefined, trace });
   await operator.deploy();
-  await operator.work({ restores: seed % 10 === 9 });
+  await operator.work({ restores: seed % 10 === 9, repairsCauses: seed > 1000 && seed % 7 === 2 });
   await expireAll(operator.nodes);
   if (archive === null) return;
   await operator.nodes.sleep(2 * 3_600_000);
