@@ -10,8 +10,8 @@ import {
   type Outgoing,
   type Parameters,
   type Reply,
-  Sender,
-} from "../client/sender.ts";
+} from "../client/replies.ts";
+import { Sender } from "../client/sender.ts";
 import type { ResultAnswer } from "../http/answers.ts";
 import { fileText } from "../util/file-text.ts";
 import { pathPart } from "../util/path-part.ts";
@@ -214,12 +214,13 @@ export class ApiClient {
     const consistency = this.#consistency === "local" ? "local" : undefined;
     const outgoing: Outgoing = {
       method,
-      body,
+      body: body && JSON.stringify(body),
       isStreamed,
       isChange: method !== "GET",
       path: `api/v1${path}`,
       query: { ...request.query, consistency },
-      headers: key === undefined ? { accept } : { accept, "idempotency-key": key },
+      accept,
+      headers: key === undefined ? undefined : { "idempotency-key": key },
       timeoutMs: REPEAT_MS,
       attemptMs: timeoutMs ?? Infinity,
       abortSignal: request.abortSignal,

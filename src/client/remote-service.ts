@@ -32,14 +32,8 @@ import { type Logger, silentLogger } from "../util/logger.ts";
 import { pathPart } from "../util/path-part.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import { activeTracing } from "../workflow/execution/tracing.ts";
-import {
-  foreignReply,
-  isGatewayError,
-  isOlderNode,
-  type Outgoing,
-  type Reply,
-  type Sender,
-} from "./sender.ts";
+import { foreignReply, isGatewayError, isOlderNode, type Outgoing, type Reply } from "./replies.ts";
+import type { Sender } from "./sender.ts";
 import { SharedChecks } from "./shared-checks.ts";
 import { type Lane, Slots } from "./slots.ts";
 
@@ -54,8 +48,8 @@ export interface RemoteServiceOptions {
 }
 
 /** A request to the API. It is a POST if it has a body. */
-interface ApiCall
-  extends Pick<Outgoing, "query" | "body" | "pollMs" | "requestId" | "sendsTimeout"> {
+interface ApiCall extends Pick<Outgoing, "query" | "pollMs" | "requestId" | "sendsTimeout"> {
+  readonly body?: object | undefined;
   /** Path segments below `/api/v1`, not yet encoded. */
   readonly parts: readonly string[];
   readonly accept?: string;
@@ -64,6 +58,8 @@ interface ApiCall
   /** A long poll takes no slot. */
   readonly isLong?: boolean;
   readonly lane?: Lane;
+  /** The run of a start. The path names that of other calls. */
+  readonly startedId?: string;
 }
 
 /** A cluster has one group. */
@@ -73,6 +69,8 @@ const LONG_POLLS_PER_SLOT = 4;
 const FRESH_POLL_MS = 1000;
 /** Longest time for which a request that has a slot waits for a result. */
 const SLOT_WAIT_MS = 100;
+/** The calls to a run that may share a request, as starts may, by the path segment after the run's id. */
+const SHAREABLE = new Set<string | undefined>(["signals", "updates", "queries", "result"]);
 const RECORDING = "text/x-raftwork-history";
 /** Classes that `errorOf` does not restore. */
 const NOT_REVIVED = [ValidationError, ...Object.values(serverErrors)];
@@ -106,7 +104,7 @@ export class RemoteService implements api.WorkflowService {
     bounds: api.CallBounds,
     requestId?: string,
   ): Promise<api.StartAnswer> {
-    return this.#change({ ...this.#startCall(request), ...(requestId && { requestId }) }, bounds);
+    return this.#change(this.#startCall(request, requestId), bounds);
   }
 
   /** Makes starts in one request. Returns the run or the error of each, or null if its outcome is unknown. */
@@ -132,7 +130,7 @@ export class RemoteService implements api.WorkflowService {
   }
 
   /** Version 0 is the newest, and an infinite run timeout is that of the definition: neither is sent. */
-  #startCall(request: api.StartRequest): ApiCall {
+  #startCall(request: api.StartRequest, givenId?: string): ApiCall {
     const {
       workflowId,
       debounceKey,
@@ -165,11 +163,12 @@ export class RemoteService implements api.WorkflowService {
       },
     };
     // A start without a workflow id gives a new run its request id.
-    const requestId = debounceKey === undefined ? undefined : workflowId;
+    const requestId = givenId ?? (debounceKey === undefined ? undefined : workflowId);
     // Such a start may wait for an ending run, and must stop before this client does.
     const sendsTimeout = request.ifClosed !== "useExisting";
     const name = `start of ${JSON.stringify(workflowId)}`;
-    return { parts: ["runs"], body, requestId, sendsTimeout, name, lane: startLane(request) };
+    const [lane, startedId] = [startLane(request), debounceKey ?? workflowId];
+    return { parts: ["runs"], body, requestId, sendsTimeout, name, lane, startedId };
   }
 
   async ending(target: api.RunTarget, bounds: api.WaitBounds): Promise<api.RunEnding> {
@@ -552,15 +551,23 @@ export class RemoteService implements api.WorkflowService {
     const consistency =
       bounds.isLocal === true && bounds.isContinued !== true ? "local" : undefined;
     const method = body === undefined ? "GET" : "POST";
+    const runId = parts[0] === "runs" ? parts[1] : undefined;
     const request: Outgoing = {
-      ...call,
-      ...bounds,
       method,
+      path: `api/v1/${parts.map(pathPart).join("/")}`,
+      query: { values: "exact", consistency, ...call.query },
+      headers: activeTracing(WARNINGS)?.activeHeaders(),
+      accept,
+      body: body && JSON.stringify(body),
       isChange,
       requestId,
-      path: `api/v1/${parts.map(pathPart).join("/")}`,
-      query: { ...call.query, consistency, values: "exact" },
-      headers: { ...activeTracing(WARNINGS)?.activeHeaders(), accept },
+      timeoutMs: bounds.timeoutMs,
+      abortSignal: bounds.abortSignal,
+      pollMs: call.pollMs,
+      sendsTimeout: call.sendsTimeout,
+      isLong: call.isLong,
+      isShareable: call.startedId !== undefined || (runId !== undefined && SHAREABLE.has(parts[2])),
+      workflowId: call.startedId ?? runId,
     };
     const sent = await (call.isLong
       ? sender.send(request)
@@ -650,8 +657,8 @@ function visiblePayload(
   throw new serverErrors.RequestRefusedError({ status: 403, expected, found: "a lower role" });
 }
 
-function bodyOf({ text }: Reply): unknown {
-  return text === "" ? undefined : JSON.parse(text);
+function bodyOf({ text, json }: Reply): unknown {
+  return text === "" ? json : JSON.parse(text);
 }
 
 /** Returns a successful reply. @throws the node's error, as an instance of its class. */

@@ -53,6 +53,7 @@ export interface ServerConfig {
   readonly cors?: readonly string[] | undefined;
   readonly audit?: { readonly keyFile?: string | undefined } | undefined;
   readonly values?: string | undefined;
+  readonly sharedRequests?: boolean | undefined;
   readonly dashboard?: boolean | undefined;
   readonly editor?: string | undefined;
 }

@@ -97,6 +97,7 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
   ["server.cors", "list"],
   ["server.audit.keyFile", "path"],
   ["server.values", "choice"],
+  ["server.sharedRequests", "switch"],
   ["server.dashboard", "switch"],
   ["server.editor", "choice"],
 ]);

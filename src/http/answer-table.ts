@@ -4,6 +4,7 @@
  */
 import type { InboxAnswer } from "../view/inbox.ts";
 import type * as answers from "./answers.ts";
+import type { SharedAnswer } from "./shared-request.ts";
 
 /** Response types by name. */
 export interface Answers {
@@ -47,6 +48,8 @@ export interface Answers {
   readonly Runs: answers.RunsAnswer;
   readonly Schedule: answers.ScheduleAnswer;
   readonly Schedules: answers.SchedulesAnswer;
+  /** One line of the response. */
+  readonly Shared: SharedAnswer;
   readonly Started: answers.StartedAnswer;
   readonly Starts: answers.StartsAnswer;
   readonly Stream: answers.StreamAnswer;

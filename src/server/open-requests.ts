@@ -6,7 +6,7 @@ import type { Server, Socket } from "node:net";
 import { RaftworkError, RuntimeClosedError } from "../errors/index.ts";
 import { NotSignedInError, RequestRefusedError } from "../http/errors.ts";
 import type { Logger } from "../util/logger.ts";
-import { isStreamed } from "./base/streaming.ts";
+import { isBrief, isStreamed } from "./base/streaming.ts";
 import type { RequestContext } from "./routes/route.ts";
 
 const CHECK_INTERVAL_MS = 1000;
@@ -64,7 +64,7 @@ export class OpenRequests {
       clearInterval(timer);
       throw error;
     });
-    if (response.body === null || !isStreamed(response)) {
+    if (response.body === null || !isStreamed(response) || isBrief(response)) {
       clearInterval(timer);
       return response;
     }

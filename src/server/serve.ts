@@ -29,6 +29,7 @@ import { PageFiles } from "./page-files.ts";
 import { ChangeFeed } from "./reads/changes.ts";
 import { BulkOperations } from "./routes/bulk-operations.ts";
 import { ROUTES } from "./routes/routes.ts";
+import { sharedRoute } from "./routes/shared-request.ts";
 import { writeServerFile } from "./server-file.ts";
 import { Causes } from "./stats/causes.ts";
 import { Figures } from "./stats/figures.ts";
@@ -101,7 +102,7 @@ export async function serve(
     access: new Access({ ...checked, tokens }),
     audit,
     page: dashboard ? new PageFiles() : null,
-    routes: ROUTES,
+    routes: ROUTES.filter((route) => route !== sharedRoute || checked.sharedRequests),
     editor: checked.editor,
     basePath,
   });

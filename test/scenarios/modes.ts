@@ -2,6 +2,7 @@
  * The modes in which every scenario runs: M1 one node; M2 three nodes; M3 three nodes that replay a run after every event; M4 three
  * nodes whose leader is killed at a seeded random moment; M5 three nodes with the client on a follower. "M1 replay" is M1 with a
  * replay after every event. "client" is M5 with `raftwork/client` outside of the cluster, and "client SEED=n" is M4 with it.
+ * In "client sharing", every call that can share a request does so.
  * "postgres" and "postgres SEED=n" are M5 and M4 with the log in PostgreSQL. "archive", "archive SEED=n" and "postgres archive" are
  * "M1 replay", M4 and "postgres" with every history moved to the archive as soon as its run ends.
  */
@@ -29,6 +30,7 @@ export interface Mode {
   readonly lateMs: number;
   /** True if calls come from outside, over HTTP. */
   readonly isRemote?: boolean;
+  readonly sharing?: "always" | "never";
   readonly hasArchive?: boolean;
   /** If set, only the scenarios whose titles start with this run. */
   readonly only?: string;
@@ -50,11 +52,17 @@ const KILLED: readonly Mode[] = KILL_SEEDS.map((seed) =>
   three("M4", { client: "follower", restart: "leader", replay: "onEviction", seed, kills: true }),
 );
 
-const REMOTE: readonly Mode[] = [...THREE_NODES.slice(-1), ...KILLED.slice(0, 2)].map((base) => ({
-  ...base,
-  mode: base.mode.replace(base.name, "client"),
-  isRemote: true,
-}));
+const REMOTE: readonly Mode[] = [...THREE_NODES.slice(-1), ...KILLED.slice(0, 2)].flatMap(
+  (base) => [
+    { ...base, mode: base.mode.replace(base.name, "client"), isRemote: true, sharing: "never" },
+    {
+      ...base,
+      mode: base.mode.replace(base.name, "client sharing"),
+      isRemote: true,
+      sharing: "always",
+    },
+  ],
+);
 
 const POSTGRES: readonly Mode[] = [...THREE_NODES.slice(-1), ...KILLED.slice(0, 1)].map((base) => ({
   ...base,
@@ -134,13 +142,14 @@ export type ScenarioRuntime = Pick<
   AsyncDisposable;
 
 export function openIn(
-  { replay, cluster, isRemote, hasArchive }: Mode,
+  { replay, cluster, isRemote, sharing, hasArchive }: Mode,
   workflows: readonly AnyWorkflow[],
   options: TestRuntimeOptions = {},
 ): Promise<ScenarioRuntime> {
   const open = (): Promise<ScenarioRuntime> => {
     if (cluster === null) return TestRuntime.open({ ...options, workflows, replay });
-    if (isRemote === true) return ClientRuntime.open(cluster, { ...options, workflows });
+    if (isRemote === true)
+      return ClientRuntime.open({ ...cluster, sharing }, { ...options, workflows });
     return ClusterRuntime.openIn({ ...cluster, hasArchive }, { ...options, workflows });
   };
   return hasArchive ? openArchiving(open, { hasOwn: cluster?.log === "postgres" }) : open();

@@ -2,8 +2,10 @@
  * A client outside of three nodes on virtual time, behind the interface of a test runtime. Its requests go through a balancer that takes
  * turns between the nodes, and through their HTTP handlers. Only the sockets are left out.
  */
+import { onTestFinished, vi } from "vitest";
 import type { AnyWorkflow } from "../../src/api/definition.ts";
 import { type ConnectOptions, HttpClient } from "../../src/client/connect.ts";
+import { SharedRequests } from "../../src/client/shared-requests.ts";
 import type { NodeCore } from "../../src/runtime/node-core.ts";
 import { Access } from "../../src/server/access/access.ts";
 import { checkServeOptions } from "../../src/server/access/serve-options.ts";
@@ -12,6 +14,7 @@ import { ServedNode } from "../../src/server/base/served-node.ts";
 import { OpenRequests } from "../../src/server/open-requests.ts";
 import { BulkOperations } from "../../src/server/routes/bulk-operations.ts";
 import { ROUTES } from "../../src/server/routes/routes.ts";
+import { sharedRoute } from "../../src/server/routes/shared-request.ts";
 import { Causes } from "../../src/server/stats/causes.ts";
 import type { Duration } from "../../src/util/duration.ts";
 import { SeededIds } from "../../src/util/ids.ts";
@@ -21,6 +24,9 @@ import type { Scheduler, TimerHandle } from "../../src/util/scheduler.ts";
 import { type ClusterMode, ClusterRuntime, type ClusterRuntimeOptions } from "./cluster-runtime.ts";
 
 export type Fetch = NonNullable<ConnectOptions["fetch"]>;
+
+/** By default, calls share a request if they are made together. */
+type ClientMode = ClusterMode & { readonly sharing?: "always" | "never" };
 
 /** Scenarios wait for years, which must not take millions of requests. */
 const POLL_MS = 30 * 86_400_000;
@@ -35,26 +41,28 @@ export class ClientRuntime extends HttpClient {
   /** The same cluster, as its members see it. */
   readonly inside: ClusterRuntime;
 
-  private constructor(inside: ClusterRuntime, seed: number, through: (fetch: Fetch) => Fetch) {
+  private constructor(inside: ClusterRuntime, mode: ClientMode, through: (fetch: Fetch) => Fetch) {
     const scheduler = pumped(inside);
-    const ids = new SeededIds(new SeededRandom(seed + 2));
-    const options = { urls: "http://balancer.test", fetch: through(balancer(inside)) };
+    const ids = new SeededIds(new SeededRandom(mode.seed + 2));
+    const routes = ROUTES.filter((route) => route !== sharedRoute || mode.sharing !== "never");
+    const options = { urls: "http://balancer.test", fetch: through(balancer(inside, routes)) };
     super(
       { ...options, interceptors: inside.cluster.interceptors },
       { scheduler, ids, pollMs: POLL_MS },
     );
     this.inside = inside;
+    if (mode.sharing === "always") shareAlways();
   }
 
   /** `through` may disturb the requests. */
   static async open(
-    mode: ClusterMode,
+    mode: ClientMode,
     options: ClusterRuntimeOptions,
     through = (fetch: Fetch): Fetch => fetch,
   ): Promise<ClientRuntime> {
     // A client loads this on demand, which takes real time.
     await import("../../src/client/histories.ts");
-    return new ClientRuntime(await ClusterRuntime.openIn(mode, options), mode.seed, through);
+    return new ClientRuntime(await ClusterRuntime.openIn(mode, options), mode, through);
   }
 
   get events(): ClusterRuntime["events"] {
@@ -87,7 +95,31 @@ export class ClientRuntime extends HttpClient {
   }
 }
 
-function balancer(inside: ClusterRuntime): Fetch {
+/** Until the test ends, gives each call that may share a request a companion: the wait for the result of a run that does not exist. */
+function shareAlways(): void {
+  const { send } = SharedRequests.prototype;
+  if (vi.isMockFunction(send)) return;
+  const spy = vi.spyOn(SharedRequests.prototype, "send").mockImplementation(function (call) {
+    const { base, bearer, request } = call;
+    send.call(this, call);
+    if (request.isShareable !== true) return;
+    const end = () => ((companion.isOver = true), companion.onEnded?.());
+    const companion = {
+      base,
+      bearer,
+      request: { ...request, body: undefined, workflowId: undefined },
+      isOver: false,
+      onEnded: null as (() => void) | null,
+      sharedText: () => JSON.stringify({ method: "GET", path: "/runs/companion/result" }),
+      answer: end,
+      sendAlone: end,
+    };
+    send.call(this, companion);
+  });
+  onTestFinished(() => spy.mockRestore());
+}
+
+function balancer(inside: ClusterRuntime, routes: typeof ROUTES): Fetch {
   const cluster = inside.cluster.nodes;
   const apps = new WeakMap<NodeCore, ServerApp>();
   let turn = 0;
@@ -96,7 +128,7 @@ function balancer(inside: ClusterRuntime): Fetch {
     const nodeId = cluster.living[turn % cluster.living.length];
     if (nodeId === undefined) return new Response(null, { status: 503 });
     const core = cluster.core(nodeId);
-    const app = apps.get(core) ?? appOf(new PatientNode(cluster.node(nodeId), core));
+    const app = apps.get(core) ?? appOf(new PatientNode(cluster.node(nodeId), core), routes);
     apps.set(core, app);
     const response = await app.fetch(new Request(url, init));
     const isAlive = cluster.living.includes(nodeId) && cluster.core(nodeId) === core;
@@ -105,7 +137,7 @@ function balancer(inside: ClusterRuntime): Fetch {
 }
 
 /** Returns a handler without the parts that run on real time: metrics, figures and the change feed. */
-function appOf(node: ServedNode): ServerApp {
+function appOf(node: ServedNode, routes: typeof ROUTES): ServerApp {
   // No other call of a client may need more than `operate`.
   const authenticate = ({ url }: Request) =>
     ({
@@ -116,7 +148,7 @@ function appOf(node: ServedNode): ServerApp {
   const access = new Access({ ...checked, tokens: null });
   const unused = { metrics: { answered: () => {} }, figures: { stepsOf: () => [] }, page: null };
   const repairs = { causes: new Causes(node), bulk: new BulkOperations() };
-  const parts = { ...unused, node, access, routes: ROUTES, audit: silentLogger, basePath: "/" };
+  const parts = { ...unused, node, access, routes, audit: silentLogger, basePath: "/" };
   const open = new OpenRequests(silentLogger);
   return new ServerApp({ ...parts, ...repairs, open } as unknown as ServerAppOptions);
 }

@@ -13,7 +13,12 @@ import type { RateLimiterMemory } from "rate-limiter-flexible";
 import type { RateOptions } from "../../api/queue.ts";
 import type { Role } from "../../http/answers.ts";
 import { NotSignedInError, RequestRefusedError, RoleTooLowError } from "../../http/errors.ts";
-import { type CountItems, checkRequestRate, RateLimits, type RequestRate } from "./rate-limits.ts";
+import {
+  type AdmittedRate,
+  checkRequestRate,
+  RateLimits,
+  type RequestRate,
+} from "./rate-limits.ts";
 import type { CheckedOptions, KnownCaller } from "./serve-options.ts";
 import type { KnownToken, Tokens } from "./tokens.ts";
 import { mayDo } from "./tokens.ts";
@@ -157,18 +162,18 @@ export class Access {
   /** Counts a request against its token's rate. Sessions count with the token that they were exchanged for. */
   async #admitToken(token: KnownToken, hasSession: boolean, lookUp: LookUp): Promise<Caller> {
     const { name, role, sha256, rate } = token;
-    const countItems =
+    const admitted =
       rate === null ? undefined : await this.#rates.count(`token ${sha256}`, name, rate);
-    return { name, role, hasSession, countItems, hasRole: roleCheck(token, lookUp, 0) };
+    return { name, role, hasSession, rate: admitted, hasRole: roleCheck(token, lookUp, 0) };
   }
 
   /** Counts a request against the rate of a caller from `authenticate` or `clients`. */
   async #admitNamed({ name, role, rate }: KnownCaller): Promise<Caller> {
-    const countItems =
+    const admitted =
       rate === undefined
         ? undefined
         : await this.#rates.count(`name ${name}`, name, rateInCode(rate));
-    return { name, role, hasSession: false, countItems };
+    return { name, role, hasSession: false, rate: admitted };
   }
 
   #localCaller(request: Request, { incoming }: RequestBindings): Caller {
@@ -305,5 +310,5 @@ export interface Caller {
   /** Checks the credentials again, for a request that stays open. Absent if they cannot change. */
   readonly hasRole?: () => Promise<boolean>;
   /** Absent if the caller has no rate. */
-  readonly countItems?: CountItems | undefined;
+  readonly rate?: AdmittedRate | undefined;
 }

@@ -34,15 +34,20 @@ export function checkRequestRate(options: RateOptions, field: string): RequestRa
   throw new InvalidArgumentError({ field: `${field}.per`, expected: "at most 1 day", found });
 }
 
-/** Counts an admitted request as that many, or refuses all of them. @throws {RateLimitedError} @throws {RequestRefusedError} */
-export type CountItems = (items: number) => Promise<void>;
+/** Counts more of a request that has been admitted, and has counted once. */
+export interface AdmittedRate {
+  /** Counts the request as that many, or refuses all of them. @throws {RateLimitedError} @throws {RequestRefusedError} */
+  countItems(items: number): Promise<void>;
+  /** Counts one more call. @throws {RateLimitedError} */
+  countCall(): Promise<void>;
+}
 
 /** Counts the requests of the callers that have a rate. */
 export class RateLimits {
   #limiter: RateLimiterMemory | null = null;
 
   /** Counts one request of the caller that `key` identifies. @throws {RateLimitedError} if it exceeds the rate. */
-  async count(key: string, name: string, { limit, perMs }: RequestRate): Promise<CountItems> {
+  async count(key: string, name: string, { limit, perMs }: RequestRate): Promise<AdmittedRate> {
     if (this.#limiter === null) {
       const limits = await import("rate-limiter-flexible");
       // One limiter serves all rates: each call passes its window, and the limit is compared below.
@@ -60,10 +65,11 @@ export class RateLimits {
       throw new RateLimitedError({ name, limit, perMs, retryAfterS });
     };
     await take(1);
-    return async (items) => {
+    const countItems = async (items: number): Promise<void> => {
       if (items <= limit) return take(Math.max(0, items - 1));
       const expected = `at most ${limit} items, the rate of ${JSON.stringify(name)}`;
       throw new RequestRefusedError({ status: 413, expected, found: `${items}` });
     };
+    return { countItems, countCall: () => take(1) };
   }
 }

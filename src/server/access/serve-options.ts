@@ -72,6 +72,13 @@ export interface ServeOptions {
   readonly cors?: readonly string[] | undefined;
   /** With `hidden`, only admins see inputs, results and variables. @defaultValue "shown" */
   readonly values?: "shown" | "hidden" | undefined;
+  /**
+   * If true, a client may send the calls that it makes together in one request to `POST /api/v1/calls`. Each call still needs its own role.
+   * Turn it off if a proxy or middleware allows or counts calls by their URL.
+   *
+   * @defaultValue true; false with `auth.authenticate`, which would see only the shared request
+   */
+  readonly sharedRequests?: boolean | undefined;
   /** If false, the API is served without the page. @defaultValue true */
   readonly dashboard?: boolean | undefined;
   /** Editor in which a click on a line of a stack opens it. It needs the files at the same paths as the node. @defaultValue "none" */
@@ -109,6 +116,7 @@ export interface CheckedOptions {
   readonly auth: AuthOptions | null;
   readonly cors: readonly string[];
   readonly values: "shown" | "hidden";
+  readonly sharedRequests: boolean;
   readonly dashboard: boolean;
   readonly editor: "none" | "vscode" | "cursor";
   readonly metrics: MetricsOptions;
@@ -125,6 +133,7 @@ const KNOWN = [
   "auth",
   "cors",
   "values",
+  "sharedRequests",
   "dashboard",
   "editor",
   "metrics",
@@ -157,6 +166,11 @@ export function checkServeOptions(options: ServeOptions | undefined): CheckedOpt
     auth: checkAuth(parsed.auth, tls),
     cors: checkCors(parsed),
     values: oneOf("serve.values", parsed.values, ["shown", "hidden"]),
+    sharedRequests: checkSwitch(
+      "sharedRequests",
+      parsed.sharedRequests,
+      parsed.auth?.authenticate === undefined,
+    ),
     dashboard: checkSwitch("dashboard", parsed.dashboard),
     editor: oneOf("serve.editor", parsed.editor, ["none", "vscode", "cursor"]),
     metrics: checkMetrics(parsed.metrics),
@@ -321,8 +335,8 @@ function checkAudit(options: AuditOptions | undefined): AuditOptions | null {
   });
 }
 
-function checkSwitch(option: string, input: boolean | undefined): boolean {
-  if (input === undefined || typeof input === "boolean") return input ?? true;
+function checkSwitch(option: string, input: boolean | undefined, isOn = true): boolean {
+  if (input === undefined || typeof input === "boolean") return input ?? isOn;
   return refuse(option, "a boolean", input);
 }
 

@@ -15,6 +15,20 @@ export function isStreamed({ headers }: Response): boolean {
   return headers.has("x-accel-buffering");
 }
 
+const briefResponses = new WeakSet<Response>();
+
+/** Returns a streamed response that ends by itself within a second. The server neither counts it as an open stream, nor cuts it off. */
+export function briefResponse(body: ReadableStream, type: string): Response {
+  const response = new Response(body, { headers: { "content-type": type, ...STREAMING_HEADERS } });
+  briefResponses.add(response);
+  return response;
+}
+
+/** True for a response of {@link briefResponse}. */
+export function isBrief(response: Response): boolean {
+  return briefResponses.has(response);
+}
+
 /** Longest idle time of a response with heartbeats, in ms. Proxies commonly close an idle response after 60 s. */
 export const HEARTBEAT_MS = 15_000;
 

@@ -2,6 +2,7 @@
 import type { JsonSchema } from "@valibot/to-json-schema";
 import * as v from "valibot";
 import type { Answers } from "../../http/answer-table.ts";
+import { SHARED_TYPE } from "../../http/shared-request.ts";
 import { ownVersion } from "../../util/own-version.ts";
 import { API_PATH } from "../base/paths.ts";
 import { type AnswerName, ONCE, type Route } from "./route.ts";
@@ -31,6 +32,12 @@ const NAMED: readonly (keyof Answers)[] = [
   "Message",
   "Problem",
 ];
+
+/** Responses that consist of many items. Their schema is that of one item. */
+const MEDIA_TYPES: Partial<Record<AnswerName, string>> = {
+  Changes: "text/event-stream",
+  Shared: SHARED_TYPE,
+};
 
 const PART_TEXTS: Readonly<Record<string, string>> = {
   nodeId: "Node id, percent-encoded",
@@ -182,7 +189,7 @@ function answerOf(name: AnswerName, schemaOf: SchemaOf): object {
   }
   const isNamed = NAMED.includes(name);
   const schema = isNamed ? refTo(name) : schemaOf.answer(name);
-  const type = name === "Changes" ? "text/event-stream" : "application/json";
+  const type = MEDIA_TYPES[name] ?? "application/json";
   return { description: isNamed ? name : "Response", content: { [type]: { schema } } };
 }
 

@@ -3,6 +3,7 @@
 import * as v from "valibot";
 import type { Answers } from "../../http/answer-table.ts";
 import type { ProblemAnswer, Role } from "../../http/answers.ts";
+import type { SharedCall } from "../../http/shared-request.ts";
 import type { ValueView } from "../../http/values.ts";
 import type { RunClient } from "../../runtime/run-client.ts";
 import { signalRequestId } from "../../workflow/execution/context/send-ids.ts";
@@ -36,6 +37,11 @@ export interface RouteParts {
   readonly editor: CheckedOptions["editor"];
 }
 
+/** Headers by their names in lower case. */
+export interface CallHeaders extends Iterable<[string, string]> {
+  get(name: string): string | null | undefined;
+}
+
 /** A validated request. */
 export interface RouteCall<Query, Body> extends RouteParts {
   readonly caller: Caller;
@@ -47,7 +53,10 @@ export interface RouteCall<Query, Body> extends RouteParts {
   readonly body: Body;
   /** Lets the next large body have its turn before this request is answered. Call it before a long wait that no longer needs the body. */
   readonly releaseBody: () => void;
+  /** The HTTP request, which other calls may share if the route is shareable. */
   readonly request: Request;
+  /** The call's own headers. */
+  readonly headers: CallHeaders;
   /** Aborted when the caller disconnects or loses its role, or the server closes. */
   readonly abortSignal: AbortSignal;
   /** The socket of the request, if there is one. */
@@ -61,11 +70,21 @@ export interface RouteCall<Query, Body> extends RouteParts {
   readonly auditRun: (workflowId: string | null, outcome: string, requestId?: string) => void;
   /** Converts the error of one item to the form that this caller may see. */
   readonly problemOf: (error: unknown) => ProblemAnswer;
+  /** Carries out one call of a shared request, and returns its line of the response. `signalOf` ends its waits. Never rejects. */
+  readonly answerShared: (
+    call: SharedCall,
+    index: number,
+    signalOf: () => AbortSignal,
+  ) => Promise<string>;
 }
 
-/** Result of a handler. Without `body`, the response is empty; bytes are its JSON text. A Response is sent unchanged. */
+/** Result of a handler. Without `body`, the response is empty; bytes are its JSON text, unless `type` names another media type. A Response is sent unchanged. */
 export type RouteAnswer<Answer> =
-  | { readonly status: number; readonly body?: Answer | Uint8Array | undefined }
+  | {
+      readonly status: number;
+      readonly body?: Answer | Uint8Array | undefined;
+      readonly type?: string;
+    }
   | Response;
 
 /** Schemas of the query parameters. A repeated parameter is a list. */
@@ -110,6 +129,10 @@ export interface TypedRoute<Query extends QueryEntries, Body, Name extends Answe
   readonly summary: string;
   /** Meaning of the header `idempotency-key`, for the document; absent if the route does not deduplicate requests. */
   readonly idempotencyKey?: string | undefined;
+  /** If true, its calls may be sent in `POST /calls`. The handler must then read `headers`, not those of `request`. */
+  readonly isShareable?: true;
+  /** @defaultValue the server's limit */
+  readonly bodyBytesMax?: number;
   readonly query?: Query | undefined;
   readonly body?: v.GenericSchema<unknown, Body> | undefined;
   /** Names of the responses by status; null for a response without a body. */

@@ -15,6 +15,7 @@ import { runCalls } from "./run-changes.ts";
 import { runReads } from "./run-reads.ts";
 import { scheduleRoutes } from "./schedules.ts";
 import { sessionRoutes } from "./sessions.ts";
+import { sharedRoute } from "./shared-request.ts";
 import { startsRoute } from "./starts.ts";
 import { streamReads } from "./streams.ts";
 
@@ -24,6 +25,7 @@ let cachedDocument: ReturnType<typeof apiDocument> | null = null;
 export const ROUTES: readonly Route[] = [
   ...runReads,
   pendingRoute,
+  sharedRoute,
   ...streamReads,
   ...runCalls,
   startsRoute,

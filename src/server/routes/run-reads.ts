@@ -207,6 +207,7 @@ export const runReads: readonly Route[] = [
   route({
     method: "GET",
     path: "/runs/{id}/result",
+    isShareable: true,
     role: "read",
     summary: "Returns the result of a run, waiting up to `wait` for it",
     query: { ...runSelection, wait, consistency },

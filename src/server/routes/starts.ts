@@ -27,7 +27,7 @@ export const startsRoute: Route = route({
   body: v.strictObject({ starts: listOf(item, STARTS_MAX) }),
   answers: { 200: "Starts" },
   handle: async (call) => {
-    await call.caller.countItems?.(call.body.starts.length);
+    await call.caller.rate?.countItems(call.body.starts.length);
     // A plain body would lose the messages of the caller's own issues if values are hidden. The problems hide what they must.
     return Response.json({ results: await startAll(call) });
   },

@@ -4,7 +4,7 @@ import { type Mutant, mutant } from "./mutant.ts";
 const INTERPRETER = "src/graph/interpreter.ts";
 const SCHEDULE = "src/schedules/schedule-run.ts";
 const POSTGRES_LOG = "src/postgres/log.ts";
-const APP = "src/server/app.ts";
+const API_CALLS = "src/server/api-calls.ts";
 const ARCHIVER = "src/postgres/archiver.ts";
 const ARCHIVE_TABLE = "src/postgres/archive-table.ts";
 
@@ -90,7 +90,7 @@ export const FEATURE_MUTANTS: readonly Mutant[] = [
     },
   }),
   mutant("server: any role operates", "a token for reading terminates runs", {
-    file: APP,
+    file: API_CALLS,
     original: "checkRole(caller, route.role);",
     replacement: 'checkRole(caller, route.role === "operate" ? "read" : route.role);',
     test: { file: "test/server/access", name: "as %s" },
@@ -105,9 +105,9 @@ export const FEATURE_MUTANTS: readonly Mutant[] = [
     },
   }),
   mutant("server: key header ignored", "a request that is sent again takes effect twice", {
-    file: APP,
-    original: ' ?? request.headers.get("idempotency-key");',
-    replacement: " ?? null;",
+    file: API_CALLS,
+    original: ' ?? headers.get("idempotency-key"),',
+    replacement: " ?? null,",
     test: {
       file: "test/server/promises",
       name: "only an operator resolves a promise, once per request and within its schema",

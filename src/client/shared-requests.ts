@@ -1,0 +1,211 @@
+/**
+ * Lets the calls that are made in one turn of the event loop share a request. Only the transport is shared: each call has its own request
+ * id, time limit and answer. A call that a shared request leaves unanswered, for whatever reason, is sent alone.
+ *
+ * Invariant: calls to one run are sent in the order in which they were made. A shared request may be refused, so it holds the runs that it
+ * changes: later calls to them wait until its response has begun.
+ */
+import {
+  SHARED_BYTES_MAX,
+  SHARED_CALLS_MAX,
+  SHARED_PATH,
+  SHARED_TYPE,
+  SHARING_HEADER,
+  type SharedAnswer,
+} from "../http/shared-request.ts";
+import { ChurnMap } from "../util/churn-map.ts";
+import type { Scheduler } from "../util/scheduler.ts";
+import { isGatewayError, networkFailure, type Outgoing } from "./replies.ts";
+
+/** The first attempt of a call. */
+export interface Sharer {
+  readonly base: URL;
+  readonly bearer: string | undefined;
+  readonly request: Outgoing;
+  /** True once the attempt has ended, for any reason. */
+  readonly isOver: boolean;
+  /** Called when it ends. */
+  onEnded: (() => void) | null;
+  /** Returns its JSON as a `SharedCall`. */
+  sharedText(): string;
+  answer(answer: SharedAnswer): void;
+  /** Continues in a request of its own. `followsLoss` is true if the node may have carried it out already. */
+  sendAlone(followsLoss: boolean): void;
+}
+
+interface SharedRequestsParts {
+  readonly fetch: (url: URL, init: RequestInit) => Promise<Response>;
+  readonly scheduler: Scheduler;
+}
+
+/** Calls with the same address and token that go into one request. */
+interface Group {
+  readonly calls: Sharer[];
+  readonly texts: string[];
+  bytes: number;
+}
+
+/** After a shared request has failed, calls to its address are sent alone for this long, in ms. */
+const PAUSE_MS = 10_000;
+/** Longest time for which a request holds a run, in ms. Its calls may be waiting for a later one, such as `resume`. */
+const HOLD_MS_MAX = 1000;
+const bodyOf = (texts: readonly string[]): string => `{"calls":[${texts.join()}]}`;
+
+/** The shared requests of one client. */
+export class SharedRequests {
+  readonly #parts: SharedRequestsParts;
+  /** Addresses that have announced the route since their last failure. */
+  readonly #announced = new Set<URL>();
+  readonly #pausedUntil = new Map<URL, number>();
+  /** The group that holds each run, by workflow id. */
+  readonly #holders = new ChurnMap<string, Group>();
+  readonly #queue: Sharer[] = [];
+  #isFlushDue = false;
+
+  constructor(parts: SharedRequestsParts) {
+    this.#parts = parts;
+  }
+
+  /** Learns from the response to a single call whether its address takes shared requests. */
+  observe(base: URL, { headers }: Response): void {
+    if (this.#announced.has(base) || !headers.has(SHARING_HEADER)) return;
+    const pausedUntil = this.#pausedUntil.get(base) ?? -Infinity;
+    if (this.#parts.scheduler.now() >= pausedUntil) this.#announced.add(base);
+  }
+
+  /** Sends a call at the end of this turn, or at once if it cannot share a request and follows no call that can. */
+  send(call: Sharer): void {
+    const followsNone = this.#queue.length === 0 && this.#holderOf(call) === undefined;
+    if (followsNone && !this.#mayShare(call)) return call.sendAlone(false);
+    this.#queue.push(call);
+    this.#flushSoon();
+  }
+
+  #mayShare({ base, request }: Sharer): boolean {
+    const isSmall = (request.body?.length ?? 0) < SHARED_BYTES_MAX;
+    return request.isShareable === true && isSmall && this.#announced.has(base);
+  }
+
+  #holderOf({ request: { workflowId } }: Sharer): Group | undefined {
+    return workflowId === undefined ? undefined : this.#holders.get(workflowId);
+  }
+
+  #flushSoon(): void {
+    if (this.#isFlushDue || this.#queue.length === 0) return;
+    this.#isFlushDue = true;
+    this.#parts.scheduler.setImmediate(() => this.#flush());
+  }
+
+  #flush(): void {
+    this.#isFlushDue = false;
+    const groups: Group[] = [];
+    const newest = new Map<string, Group>();
+    const waitingRuns = new Set<string | undefined>();
+    for (const call of this.#queue.splice(0)) {
+      if (call.isOver) continue;
+      const { workflowId, isChange, isLong = false } = call.request;
+      const text = this.#mayShare(call) ? call.sharedText() : null;
+      // One more byte for the comma.
+      const bytes = text === null ? Infinity : Buffer.byteLength(text) + 1;
+      // Long polls travel apart, because a proxy that buffers responses would make the other calls wait for them.
+      const key = `${isLong} ${call.bearer} ${call.base.href}`;
+      let group = newest.get(key);
+      if (group === undefined || !hasCapacity(group, bytes))
+        group = { calls: [], texts: [], bytes: bodyOf([]).length };
+      if (waitingRuns.has(workflowId) || (this.#holderOf(call) ?? group) !== group) {
+        waitingRuns.add(workflowId);
+        this.#queue.push(call);
+      } else if (text === null || !hasCapacity(group, bytes)) {
+        call.sendAlone(false);
+      } else {
+        if (group.calls.length === 0) groups.push(group);
+        newest.set(key, group);
+        group.calls.push(call);
+        group.texts.push(text);
+        group.bytes += bytes;
+        if (isChange && workflowId !== undefined) this.#holders.set(workflowId, group);
+      }
+    }
+    for (const group of groups) {
+      if (group.calls.length > 1) void this.#share(group);
+      else this.#sendAlone(group, false);
+    }
+  }
+
+  /** Never rejects. */
+  async #share(group: Group): Promise<void> {
+    const { fetch, scheduler } = this.#parts;
+    const { calls, texts } = group;
+    const { base, bearer } = calls[0] as Sharer;
+    const controller = new AbortController();
+    let [openCalls, answeredCalls] = [calls.length, 0];
+    const onEnded = (): void => {
+      openCalls -= 1;
+      // A complete response is read to its end, which keeps the connection.
+      if (openCalls === 0 && answeredCalls < calls.length) controller.abort();
+    };
+    for (const call of calls) call.onEnded = onEnded;
+    const timer = scheduler.setTimeout(() => this.#release(group), HOLD_MS_MAX);
+    let followsLoss = true;
+    try {
+      const headers = new Headers({ accept: SHARED_TYPE, "content-type": "application/json" });
+      if (bearer !== undefined) headers.set("authorization", `Bearer ${bearer}`);
+      const init = { method: "POST", headers, body: bodyOf(texts), signal: controller.signal };
+      const url = new URL(`api/v1${SHARED_PATH}`, base);
+      const response = await fetch(url, { ...init, redirect: "manual" });
+      const { ok, status } = response;
+      if (ok && response.headers.get("content-type")?.startsWith(SHARED_TYPE) === true) {
+        this.#release(group);
+        await readLines(response, (line) => {
+          const answer = JSON.parse(line) as SharedAnswer;
+          answeredCalls += 1;
+          calls[answer.index]?.answer(answer);
+        });
+      } else {
+        followsLoss = ok || status >= 500 || isGatewayError(status);
+        this.#pause(base);
+        response.body?.cancel().catch(() => {});
+      }
+    } catch (error) {
+      // A response that breaks off has other errors than a connection attempt, so it counts as lost.
+      followsLoss = answeredCalls > 0 || networkFailure(error).isLost;
+      if (!controller.signal.aborted) this.#pause(base);
+    }
+    scheduler.clearTimeout(timer);
+    this.#sendAlone(group, followsLoss);
+  }
+
+  #pause(base: URL): void {
+    this.#announced.delete(base);
+    this.#pausedUntil.set(base, this.#parts.scheduler.now() + PAUSE_MS);
+  }
+
+  #sendAlone(group: Group, followsLoss: boolean): void {
+    for (const call of group.calls) if (!call.isOver) call.sendAlone(followsLoss);
+    this.#release(group);
+  }
+
+  /** Lets the later calls to a group's runs be sent. Idempotent. */
+  #release(group: Group): void {
+    for (const call of group.calls) {
+      if (this.#holderOf(call) === group) this.#holders.delete(call.request.workflowId as string);
+    }
+    this.#flushSoon();
+  }
+}
+
+function hasCapacity(group: Group, bytes: number): boolean {
+  return group.calls.length < SHARED_CALLS_MAX && group.bytes + bytes <= SHARED_BYTES_MAX;
+}
+
+/** Calls `onLine` for each complete line of a body, as it arrives. */
+async function readLines({ body }: Response, onLine: (line: string) => void): Promise<void> {
+  const decoder = new TextDecoder();
+  let rest = "";
+  for await (const chunk of (body ?? []) as AsyncIterable<Uint8Array>) {
+    const lines = decoder.decode(chunk, { stream: true }).split("\n");
+    lines[0] = rest + lines[0];
+    rest = lines.pop() ?? "";
+    for (const line of lines) onLine(line);
+  }
+}
