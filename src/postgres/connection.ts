@@ -21,12 +21,22 @@ export interface ConnectionParts {
   readonly logger: Logger;
 }
 
-type Statement = { readonly text: string; readonly values: readonly unknown[] };
+/** A statement with a name stays prepared in its session. */
+type Statement = {
+  readonly text: string;
+  readonly values: readonly unknown[];
+  readonly name?: string;
+};
 
 const CONNECT_TIMEOUT_MS = 10_000;
 /** A connection without traffic for this long is closed, whether it is idle or waits for an answer, in ms. */
 export const SILENCE_MS = 15_000;
 const KEEPALIVE_MS = 10_000;
+/** A plan that was made for a nearly empty table reads all of it, however it has grown. So a plan is used only this many times. */
+const USES_PER_PLAN = 64;
+const DISCARD_PLANS: Statement = { text: "discard plans", values: [] };
+/** Selects the id of the server's process. */
+export const SERVER_PID = "select pg_backend_pid() as pid";
 /**
  * Precedes a statement in its transaction and its round trip, because poolers refuse startup parameters and lose session settings. The
  * server does not notice that a client has given up, so without the timeout every retry would leave a process waiting for the same lock.
@@ -71,6 +81,11 @@ export class Connection {
   readonly #parts: ConnectionParts;
   readonly #socket: Socket;
   #reject: (error: Error) => void = ignore;
+  /** False behind a pooler, which may lend another session to each statement. Undefined until a statement is to be prepared. */
+  #isDirect: boolean | undefined;
+  /** Names of the prepared statements, by their text. */
+  readonly #names = new Map<string, string>();
+  #preparedUses = 0;
 
   /** Reads the files that the URL names, and throws if that fails. Does not connect. */
   constructor(parts: ConnectionParts) {
@@ -122,13 +137,22 @@ export class Connection {
     });
   }
 
+  /** Returns the id of the server's process that runs a statement of this connection. */
+  async serverPid(): Promise<number | undefined> {
+    return (await this.run<{ pid: number }>(SERVER_PID))[0]?.pid;
+  }
+
   /** Sets the period after which `onSilence` is called, in ms. */
   setSilence(periodMs: number): void {
     this.#socket.setTimeout(periodMs);
   }
 
-  /** Runs a statement as a transaction. Unless it is bare, its waits for locks are limited. Rejects with the error of `pg`. */
+  /**
+   * Runs a statement as a transaction. Unless it is bare, its waits for locks are limited. A bare one with values is prepared, if the
+   * connection is direct. Rejects with the error of `pg`.
+   */
   run<Row>(text: string, values: readonly unknown[] = [], isBare = false): Promise<Row[]> {
+    if (isBare && values.length > 0) return this.#sendPrepared(text, values);
     if (isBare) return this.#send({ text, values });
     if (values.length === 0) return this.#send({ text: `${SETTINGS}; ${text}`, values });
     return this.#send({ text, values }, { text: SETTINGS, values: [] });
@@ -163,11 +187,26 @@ export class Connection {
     return rows;
   }
 
+  async #sendPrepared<Row>(text: string, values: readonly unknown[]): Promise<Row[]> {
+    // A pooler announces a process id of its own.
+    this.#isDirect ??= (await this.serverPid()) === this.client.processID;
+    if (!this.#isDirect) return this.#send({ text, values });
+    const name = this.#names.get(text) ?? `raftwork_${randomUUID().slice(-12)}`;
+    this.#names.set(text, name);
+    this.#preparedUses += 1;
+    const isPlanOld = this.#preparedUses % USES_PER_PLAN === 0;
+    return this.#send({ text, values, name }, isPlanOld ? DISCARD_PLANS : undefined);
+  }
+
   /** Sends a statement after its settings, in one transaction. `methods` replace those of the query of `pg`. */
-  #send<Row>({ text, values }: Statement, settings?: Statement, methods?: object): Promise<Row[]> {
+  #send<Row>(
+    { text, values, name = "" }: Statement,
+    settings?: Statement,
+    methods?: object,
+  ): Promise<Row[]> {
     return new Promise((resolve, reject) => {
       this.#reject = reject;
-      const config = { text, values: values as unknown[], types: TYPES };
+      const config = { name, text, values: values as unknown[], types: TYPES };
       const query = new this.#parts.pg.Query(config, (error, results) => {
         if (error) reject(error);
         else resolve(([results].flat().at(-1) as Pg.QueryResult).rows as Row[]);

@@ -1,8 +1,8 @@
 /**
  * The connections of one node to PostgreSQL: a small pool, and one connection for notifications.
  *
- * Every statement is a transaction of its own and leaves no state in the session, so a pooler in transaction mode works. Every statement
- * must be safe to repeat, because it is sent again if its connection breaks.
+ * Every statement is a transaction of its own. Behind a pooler it leaves no state in the session, so transaction mode works. Every
+ * statement must be safe to repeat, because it is sent again if its connection breaks.
  */
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
@@ -10,7 +10,13 @@ import type * as Pg from "pg";
 import { InvalidArgumentError, RuntimeClosedError } from "../errors/index.ts";
 import { importModule } from "../util/import-module.cjs";
 import { type Logger, silentLogger } from "../util/logger.ts";
-import { type Columns, Connection, type ConnectionParts, SILENCE_MS } from "./connection.ts";
+import {
+  type Columns,
+  Connection,
+  type ConnectionParts,
+  SERVER_PID,
+  SILENCE_MS,
+} from "./connection.ts";
 import { codeOf, databaseError, isBrokenConnection, isConflict } from "./errors.ts";
 import { quoted } from "./schema.ts";
 
@@ -28,7 +34,7 @@ export interface Database {
   readonly isLockedOut: boolean;
   /**
    * Runs a statement, in which `raftwork.` stands for the schema. Rejects only with a RaftworkError. A bare statement is faster, but may
-   * wait for a lock without limit and must return no bytea.
+   * wait for a lock without limit and must return no bytea. Its text must be a constant, because it may stay prepared.
    */
   query<Row>(text: string, values?: readonly unknown[], isBare?: boolean): Promise<Row[]>;
   /** Like `query`, for a select whose bytea should not travel as hex, at twice the size. Each parameter needs a cast: `$1::bigint`. */
@@ -212,18 +218,19 @@ class PooledDatabase implements Database {
    * statement, so none passes by chance while the listener is idle. The channel is used once, because other clients may get that session.
    */
   async #getsNotifications(listener: Connection): Promise<boolean> {
-    const pid = "select pg_backend_pid() as pid";
-    const [own] = await listener.run<{ pid: number }>(pid);
-    if (own?.pid === listener.client.processID) return true;
+    const ownPid = await listener.serverPid();
+    if (ownPid === listener.client.processID) return true;
     const trial = `raftwork_trial_${randomUUID().slice(-12)}`;
     const arrived = new Promise<boolean>((resolve) =>
       listener.client.on("notification", ({ channel }) => channel === trial && resolve(true)),
     );
     await listener.run(`listen ${trial}`);
     // A pooler in transaction mode usually lends the same session again, which then stops listening and answers the question.
-    const [other] = await this.query<{ pid: number }>(`unlisten ${trial}; notify ${trial}; ${pid}`);
+    const [other] = await this.query<{ pid: number }>(
+      `unlisten ${trial}; notify ${trial}; ${SERVER_PID}`,
+    );
     const expired = delay(NOTIFICATION_MS, null, { ref: false }).then(() => nextTurn(false));
-    const hasArrived = other?.pid !== own?.pid && (await Promise.race([arrived, expired]));
+    const hasArrived = other?.pid !== ownPid && (await Promise.race([arrived, expired]));
     await listener.run(`unlisten ${trial}`);
     return hasArrived;
   }

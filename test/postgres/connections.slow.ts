@@ -181,6 +181,43 @@ describe("statements", () => {
     expect(await query(url, "select from pg_locks where not granted")).toEqual([]);
   });
 
+  test.each([
+    { through: "a direct connection", isPooled: false, prepared: 1 },
+    { through: "PgBouncer", isPooled: true, prepared: 0 },
+  ])(
+    "appends through $through leave $prepared prepared statements",
+    async ({ isPooled, prepared }) => {
+      const url = await server.createDatabase();
+      await using pooler = await startPgBouncer(url);
+      await using node = await open(isPooled ? pooler.url : url, "a");
+      await query(
+        url,
+        `create table counts (prepared integer);
+      create function note() returns trigger language plpgsql as
+        'begin insert into counts select count(*) from pg_prepared_statements; return null; end';
+      create trigger note after insert on raftwork.log for each row execute function note()`,
+      );
+      await node.runWorkflow(tour, Array(100).fill("a"));
+      expect(await query(url, "select distinct prepared from counts")).toEqual([{ prepared }]);
+    },
+  );
+
+  test("appends do not go on scanning a log that was nearly empty when they were planned", async () => {
+    const url = await server.createDatabase();
+    const node = await open(url, "a");
+    await query(url, "alter table raftwork.log set (autovacuum_enabled = off)");
+    await query(url, "vacuum analyze raftwork.log");
+    await node.runWorkflow(tour, Array(1500).fill("a"));
+    await node.close();
+    const counts =
+      "select n_tup_ins::int as rows, seq_tup_read::int as scanned from pg_stat_user_tables where relname = 'log'";
+    await expect
+      .poll(async () => (await query(url, counts))[0].rows, EVENTUALLY)
+      .toBeGreaterThan(1500);
+    // With the first plan, it is over a million.
+    expect((await query(url, counts))[0].scanned).toBeLessThan(200_000);
+  });
+
   test.each(["repeatable read", "serializable"])(
     "conflicts under %s are repeated without a warning",
     async (level) => {

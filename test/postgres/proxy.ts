@@ -64,9 +64,10 @@ export class Proxy implements AsyncDisposable {
       );
     }
     let isLosing = false;
+    const prepared = new Map<string, string>();
     const [toServer, toClient] = [server, client].map((to) => writer(to, this.bytesPerSecond));
     client.on("data", (bytes) => {
-      const text = statementOf(bytes);
+      const text = statementOf(bytes, prepared);
       if (text && this.losesAnswer?.(text)) isLosing = true;
       if (text?.includes("listen ")) this.#listening.add(client);
       const silentFrom = text && this.silences?.(text);
@@ -95,14 +96,18 @@ function writer(socket: Socket, bytesPerSecond: number): (bytes: Buffer) => unkn
   return (bytes) => (written = written.then(() => write(bytes)));
 }
 
-/** Returns the text of the last Parse or Query message, without the connection's tag. A message is a letter, a length, for Parse an empty name, and the text. */
-function statementOf(bytes: Buffer): string | undefined {
+/**
+ * Returns the text of the last statement that is run, without the connection's tag. A message is a letter, a length and strings: Query has
+ * a text, Parse a name and a text, and Bind a portal and a name. `prepared` has the texts of the connection by name.
+ */
+function statementOf(bytes: Buffer, prepared: Map<string, string>): string | undefined {
   let text: string | undefined;
   for (let at = 0; at + 5 < bytes.length; at += 1 + bytes.readUInt32BE(at + 1)) {
     const type = bytes.toString("latin1", at, at + 1);
     if (!"PBDEQ".includes(type)) break;
-    const offset = { P: 6, Q: 5 }[type];
-    if (offset) text = bytes.toString("utf8", at + offset, bytes.indexOf(0, at + offset));
+    const [first, second] = bytes.toString("utf8", at + 5).split("\0", 2);
+    if (type === "P") prepared.set(first, second);
+    text = { Q: first, P: second, B: prepared.get(second) }[type] ?? text;
   }
   return text?.replace(/\/\*.*?\*\//, "");
 }
