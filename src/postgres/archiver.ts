@@ -106,10 +106,15 @@ export class Archiver implements Archive {
     );
   }
 
-  /** Percentage of the ended runs whose histories are in the archive, rounded down. */
+  /** Number of ended runs whose histories are in the archive. */
+  get archivedRuns(): number {
+    return archivedRuns(this.#parts.applyLoop.overlay);
+  }
+
+  /** Their percentage of all ended runs, rounded down. */
   get archivedPercent(): number {
-    const { machine, overlay } = this.#parts.applyLoop;
-    return Math.floor((100 * archivedRuns(overlay)) / Math.max(1, machine.endedRuns));
+    const { endedRuns } = this.#parts.applyLoop.machine;
+    return Math.floor((100 * this.archivedRuns) / Math.max(1, endedRuns));
   }
 
   /** Does the work that is due. */

@@ -157,6 +157,7 @@ export class PostgresHost implements RaftHost {
       log,
       openSnapshot: () => this.openSnapshot(),
       archivedPercent: () => this.#archiver?.archivedPercent ?? 0,
+      archivedRuns: () => this.#archiver?.archivedRuns ?? 0,
       isArchiving: () => this.#group?.leads !== true || this.#archiver?.isCatchingUp === true,
     });
     this.#membership = new Job("membership", shared, () => this.#updateMembers());

@@ -18,9 +18,9 @@ const store = defineWorkflow({ name: "store", version: 1 }, async (ctx, text: st
 const one = async (url: string, text: string) =>
   Number(Object.values((await query(url, text))[0])[0]);
 const snapshotIndex = (url: string) => one(url, "select snapshot_idx from raftwork.cluster");
-const open = (url: string) =>
+const open = (url: string, log = {}) =>
   WorkflowRuntime.open({
-    log: postgresLog({ url, lease: "2m" }),
+    log: postgresLog({ url, lease: "2m", ...log }),
     workflows: [store],
     logLevel: "silent",
     callTimeout: "2m",
@@ -61,6 +61,28 @@ test("an hour makes a snapshot due only when the log has grown in proportion to 
     await addRuns(runtime, 23);
   }
   await using _last = await anHourLater(url);
+  await expect.poll(() => snapshotIndex(url)).toBeGreaterThan(index);
+});
+
+test("the log may grow by 1 KiB more for each archived run before a snapshot is due", async () => {
+  const url = await server.createDatabase();
+  {
+    await using first = await open(url, { archive: true });
+    await Promise.all(Array.from({ length: 1000 }, () => first.runWorkflow(store, "")));
+    await expect.poll(() => one(url, "select count(*) from raftwork.ended_runs")).toBe(1000);
+  }
+  {
+    await using _second = await anHourLater(url);
+    await expect.poll(() => snapshotIndex(url)).toBeGreaterThan(0);
+  }
+  const index = await snapshotIndex(url);
+  const snapshotBytes = await one(url, "select sum(length(bytes)) from raftwork.snapshot");
+  const logBytes = () =>
+    one(url, `select coalesce(sum(length(bytes)), 0) from raftwork.log where idx > ${index}`);
+  await using runtime = await open(url, { snapshotAfterBytes: 1024 });
+  while ((await logBytes()) < 2 * snapshotBytes + 700_000) await addRuns(runtime, 5);
+  expect(await snapshotIndex(url)).toBe(index);
+  await addRuns(runtime, 50);
   await expect.poll(() => snapshotIndex(url)).toBeGreaterThan(index);
 });
 
