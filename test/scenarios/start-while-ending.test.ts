@@ -103,6 +103,9 @@ describeModes(withQuickCluster(CALL_MODES, "concurrent"), (mode, test) => {
     expect(runtime.warnings()).toHaveLength(1);
   });
 
+  // A start that has left a shared request has that much less time, so the clean-up is not yet older than the wait of the next.
+  const sharedMs = mode.sharing === "always" ? 600 : 0;
+
   test("the wait counts from the cancel, also after later events and a restart", async () => {
     await using runtime = await ending(30 * 86_400_000);
     const isQuick = async (payload: number, withinMs: number) => {
@@ -112,6 +115,7 @@ describeModes(withQuickCluster(CALL_MODES, "concurrent"), (mode, test) => {
     };
     await runtime.sleep("6s");
     await isQuick(1, 3600);
+    await runtime.sleep(sharedMs);
     await isQuick(2, 20);
     await runtime.restart();
     await runtime.sleep(mode.lateMs);
@@ -157,8 +161,9 @@ describeModes(withQuickCluster(CALL_MODES, "concurrent"), (mode, test) => {
 
   test("only the first starts wait for the long clean-up after a failure", async () => {
     await using runtime = await ending(30 * 86_400_000, "crash");
-    // A client's calls go to the three nodes in turn.
+    // A client's requests go to the three nodes in turn.
     await Promise.all([3, 4, 5].map((one) => runtime.startWorkflow(inbox, 1, item(one))));
+    await runtime.sleep(sharedMs);
     const from = runtime.now();
     expect(await runtime.startWorkflow(inbox, 1, item(2))).toMatchObject(SAME);
     expect(runtime.now() - from).toBeLessThan(20 + mode.lateMs);

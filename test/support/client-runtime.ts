@@ -2,6 +2,7 @@
  * A client outside of three nodes on virtual time, behind the interface of a test runtime. Its requests go through a balancer that takes
  * turns between the nodes, and through their HTTP handlers. Only the sockets are left out.
  */
+import { once } from "node:events";
 import { onTestFinished, vi } from "vitest";
 import type { AnyWorkflow } from "../../src/api/definition.ts";
 import { type ConnectOptions, HttpClient } from "../../src/client/connect.ts";
@@ -11,11 +12,13 @@ import { Access } from "../../src/server/access/access.ts";
 import { checkServeOptions } from "../../src/server/access/serve-options.ts";
 import { ServerApp, type ServerAppOptions } from "../../src/server/app.ts";
 import { ServedNode } from "../../src/server/base/served-node.ts";
+import { isStreamed } from "../../src/server/base/streaming.ts";
 import { OpenRequests } from "../../src/server/open-requests.ts";
 import { BulkOperations } from "../../src/server/routes/bulk-operations.ts";
 import { ROUTES } from "../../src/server/routes/routes.ts";
 import { sharedRoute } from "../../src/server/routes/shared-request.ts";
 import { Causes } from "../../src/server/stats/causes.ts";
+import { allowManyListeners } from "../../src/util/abort-signal.ts";
 import type { Duration } from "../../src/util/duration.ts";
 import { SeededIds } from "../../src/util/ids.ts";
 import { silentLogger } from "../../src/util/logger.ts";
@@ -130,9 +133,17 @@ function balancer(inside: ClusterRuntime, routes: typeof ROUTES): Fetch {
     const core = cluster.core(nodeId);
     const app = apps.get(core) ?? appOf(new PatientNode(cluster.node(nodeId), core), routes);
     apps.set(core, app);
-    const response = await app.fetch(new Request(url, init));
-    const isAlive = cluster.living.includes(nodeId) && cluster.core(nodeId) === core;
-    return isAlive ? response : new Response(null, { status: 502 });
+    // The death of a node breaks its responses, also one that has begun.
+    const { signal } = cluster.host(nodeId).dying;
+    allowManyListeners(signal);
+    const ended = new AbortController();
+    const died = once(signal, "abort", ended).then(() => null);
+    const response = await Promise.race([app.fetch(new Request(url, init)), died]).finally(() =>
+      ended.abort(),
+    );
+    if (response === null || signal.aborted) return new Response(null, { status: 502 });
+    if (!isStreamed(response)) return response;
+    return new Response(response.body?.pipeThrough(new TransformStream(), { signal }), response);
   };
 }
 
