@@ -1,7 +1,7 @@
 // Goal: the repair of a cause repeats no effect unasked, and its report is true for entities and blocked runs. Method: a real node and its
 // HTTP API.
 import { defineWorkflow } from "raftwork";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { CausesAnswer, RunsAnswer } from "../../src/http/answers.ts";
 import { type BulkAnswer, bulkOutcomes, repairOf } from "../../src/view/causes.ts";
 import { type ForkPreviewAnswer, previewTexts } from "../../src/view/fork-preview.ts";
@@ -78,6 +78,25 @@ test("the preview of a cause leaves out the runs that its fork skips, and that o
   const ofList = await preview({ runs: [{ workflowId: "a", runNumber: 1 }] });
   expect(ofList).toMatchObject({ runs: 1, repeated: [{ name: "mark" }] });
   expect(previewTexts(ofList).notes).toEqual([]);
+});
+
+test("a fork of a cause skips a parent whose child would repeat a step that has had its effect", async () => {
+  const month = defineWorkflow({ name: "month", version: 1 }, async (ctx) =>
+    ctx.runChild(invoice, 1, { workflowId: "child" }),
+  );
+  await using served = await openServed([invoice, month]);
+  Object.assign(ledger, { isFixed: false, effects: [] });
+  await served.runtime.startWorkflow(month, undefined, { workflowId: "parent" });
+  await vi.waitFor(() => served.runtime.getRun("child").failStep("mark"), EVENTUALLY);
+  await endOf(served.runtime, "parent");
+  ledger.isFixed = true;
+  const { causes } = (await served.get<CausesAnswer>("/causes")).body;
+  expect(causes).not.toEqual([]);
+  for (const { id } of causes) {
+    const report = await repair(served, { do: "fork", children: "resume", filter: { cause: id } });
+    expect(await report()).toMatchObject({ done: 0, refused: 0, skippedEffects: 1 });
+  }
+  expect(ledger.effects).toEqual(["child"]);
 });
 
 test("steps that a plain retry repeats do not share a cause with those that it skips", async () => {

@@ -9,7 +9,6 @@ import { isDeepStrictEqual } from "node:util";
 import { eachConcurrently } from "../../api/bulk.ts";
 import type { DeadLetter } from "../../api/description.ts";
 import type { WorkflowRun } from "../../api/run.ts";
-import type { ForkRequest } from "../../api/service.ts";
 import { RaftworkError, WorkflowNotFoundError } from "../../errors/index.ts";
 import type { Value } from "../../http/answers.ts";
 import { RequestRefusedError } from "../../http/errors.ts";
@@ -22,10 +21,10 @@ import { decodePayload, encodeChecked } from "../../model/values/payload-codec.t
 import type { BulkAnswer, BulkRequest, CauseAnswer } from "../../view/causes.ts";
 import { letterRequestId, settleDeadLetters } from "../../workflow/calls/dead-letters.ts";
 import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
-import { previewFork } from "../../workflow/forks/fork-calls.ts";
 import { answeringParent, parentOf } from "../../workflow/forks/fork-relatives.ts";
 import type { ServedNode } from "../base/served-node.ts";
 import { hasCause, type ListedName, parkedWithCause, shortHash } from "../stats/causes.ts";
+import { repeatsEffect } from "./fork-steps.ts";
 import type { RouteCall } from "./route.ts";
 
 /** Number of runs handled at a time. Their commits arrive together, so more would hold the main thread for longer. */
@@ -348,22 +347,6 @@ export class BulkOperation {
     };
     return { answer, failed };
   }
-}
-
-/**
- * Returns true if a fork would repeat a step which `whenUnstorable` has parked after its effect. The fork of a cause skips such a run.
- * @throws as that fork would.
- */
-export async function repeatsEffect(
-  node: ServedNode,
-  { workflowId, runNumber }: RunName,
-  request: ForkRequest,
-): Promise<boolean> {
-  const { reader, callContext } = node.core.group;
-  const source = reader.findRun(workflowId, runNumber);
-  if (source?.leftParked === undefined) return false;
-  const plan = await previewFork(source, request, callContext.historyParts(node.bounds()));
-  return plan.unstored.length > 0;
 }
 
 /** Returns the value of a `complete`. @throws as `completeStep` would for each run. */
