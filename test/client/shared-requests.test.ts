@@ -111,7 +111,7 @@ describe("calls that are made together", () => {
     ]);
     expect(paths).toEqual(["/calls"]);
     expect(node.audit()).toMatchObject(
-      Array(2).fill({ who: "viewer", outcome: "ERR_ROLE_TOO_LOW" }),
+      numbers(2).map(() => ({ who: "viewer", outcome: "ERR_ROLE_TOO_LOW" })),
     );
     expect(await node.runtime.countRuns()).toBe(1);
   });

@@ -5,11 +5,13 @@
 import { expect, test } from "vitest";
 import { Child } from "../support/child.ts";
 import { temporaryDirectory } from "../support/directories.ts";
+import { startNginx } from "../support/nginx.ts";
+import { reservePorts } from "../support/ports.ts";
 import { buildRelease, root } from "./releases.ts";
 
 const within = ["sh", "-c", 'ulimit -n 1024 && exec "$@"', "sh"];
 
-async function startNode(cwd: string): Promise<{ node: Child; url: string }> {
+async function startNode(cwd: string, options = {}): Promise<{ node: Child; url: string }> {
   const source = `
     import { defineWorkflow, WorkflowRuntime } from "raftwork";
     import { serve } from "raftwork/server";
@@ -22,7 +24,7 @@ async function startNode(cwd: string): Promise<{ node: Child; url: string }> {
       else if (until) await ctx.sleep(until);
       return i;
     });
-    const runtime = await WorkflowRuntime.open({ dataDir: ${JSON.stringify(temporaryDirectory())}, workflows: [job] });
+    const runtime = await WorkflowRuntime.open({ dataDir: ${JSON.stringify(temporaryDirectory())}, workflows: [job], ...${JSON.stringify(options)} });
     console.log("url=" + (await serve(runtime, { port: 0 })).url);
     process.stdin.resume();`;
   const node = Child.evaluate(source, { cwd, within });
@@ -88,14 +90,48 @@ test.each(["SIGKILL", "SIGSTOP"] as const)(
   },
 );
 
-test("a burst on a node of 8cdeda75, and calls from its client", async () => {
-  const release = await buildRelease("8cdeda75");
-  // On a busy machine, that node is slow to accept connections.
+test.each(["8cdeda75", "208ca5eb"])(
+  "a burst on a node of %s, and calls from its client",
+  async (commit) => {
+    const release = await buildRelease(commit);
+    // On a busy machine, that node is slow to accept connections.
+    await runClient(
+      root,
+      { urls: (await startNode(release)).url, callTimeout: "1m" },
+      1200,
+      MESSAGES,
+    );
+    await runClient(release, { urls: (await startNode(root)).url }, 50, MESSAGES);
+  },
+  300_000,
+);
+
+test("a burst through nginx, which takes turns between a node of 208ca5eb and a new one", async () => {
+  const [port, ...ports] = await reservePorts(3);
+  const initialNodes = ports.map((one, at) => ({ nodeId: `n${at}`, address: `127.0.0.1:${one}` }));
+  const nodes = await Promise.all(
+    [await buildRelease("208ca5eb"), root].map((cwd, at) =>
+      startNode(cwd, {
+        nodeId: `n${at}`,
+        listen: { host: "127.0.0.1", port: ports[at] },
+        cluster: { initialNodes },
+      }),
+    ),
+  );
+  await startNginx(
+    `upstream nodes { ${nodes.map(({ url }) => `server ${new URL(url).host};`).join(" ")} }
+    server { listen 127.0.0.1:${port}; location / { proxy_pass http://nodes; proxy_set_header Host $http_host; } }`,
+    port,
+  );
+  const program = `${MESSAGES}
+    assert.equal(await client.countRuns(), 201);`;
   await runClient(
     root,
-    { urls: (await startNode(release)).url, callTimeout: "1m" },
-    1200,
-    MESSAGES,
+    { urls: `http://127.0.0.1:${port}`, callTimeout: "1m", concurrency: 16 },
+    200,
+    program,
   );
-  await runClient(release, { urls: (await startNode(root)).url }, 50, MESSAGES);
+  const metrics = await (await fetch(`${nodes[0].url}metrics`)).text();
+  // The old node has refused a shared request.
+  expect(metrics).toContain('route="none",code="404"');
 }, 300_000);

@@ -100,7 +100,7 @@ export class ClientRuntime extends HttpClient {
 
 /** Until the test ends, gives each call that may share a request a companion: the wait for the result of a run that does not exist. */
 function shareAlways(): void {
-  const { send } = SharedRequests.prototype;
+  const send = Reflect.get(SharedRequests.prototype, "send");
   if (vi.isMockFunction(send)) return;
   const spy = vi.spyOn(SharedRequests.prototype, "send").mockImplementation(function (call) {
     const { base, bearer, request } = call;
