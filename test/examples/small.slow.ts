@@ -252,6 +252,14 @@ test("23: a web server that is no member takes orders, also while the node resta
   ]);
 });
 
+test("51: starts that are made together share a request, and only one of them fails", async () => {
+  expect((await example("51-calls-together.ts")).trim().split("\n")).toEqual([
+    "50 starts, 1 request",
+    "user 7: WorkflowAlreadyStartedError",
+    "welcome, user 49",
+  ]);
+});
+
 test("32: a wallet loses no top-up, and refuses an overdraft and a string", async () => {
   expect((await example("32-wallet.ts")).trim().split("\n")).toEqual([
     "top-ups: 10 20 30",
