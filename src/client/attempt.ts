@@ -83,6 +83,7 @@ export class Attempt implements Sharer {
   }
 
   answer({ status, retryAfter, body }: SharedAnswer): void {
+    if (status === null) return this.sendAlone(true);
     const ok = status < 400;
     const headers =
       retryAfter === undefined ? JSON_HEADERS : new Headers({ "retry-after": `${retryAfter}` });
@@ -92,6 +93,7 @@ export class Attempt implements Sharer {
   }
 
   sendAlone(followsLoss: boolean): void {
+    if (this.isOver) return;
     this.#fetch().then(
       (outcome) => {
         // A streamed body is still to be read.

@@ -28,8 +28,9 @@ export interface Sharer {
   onEnded: (() => void) | null;
   /** Returns its JSON as a `SharedCall`. */
   sharedText(): string;
+  /** Ends it with the node's answer, or continues alone if that has no status. */
   answer(answer: SharedAnswer): void;
-  /** Continues in a request of its own. `followsLoss` is true if the node may have carried it out already. */
+  /** Continues in a request of its own, unless it has ended. `followsLoss` is true if the node may have carried it out already. */
   sendAlone(followsLoss: boolean): void;
 }
 
@@ -127,8 +128,12 @@ export class SharedRequests {
       }
     }
     for (const group of groups) {
-      if (group.calls.length > 1) void this.#share(group);
-      else this.#sendAlone(group, false);
+      if (group.calls.length > 1) {
+        void this.#share(group);
+        continue;
+      }
+      group.calls[0]?.sendAlone(false);
+      this.#release(group);
     }
   }
 
@@ -138,11 +143,11 @@ export class SharedRequests {
     const { calls, texts } = group;
     const { base, bearer } = calls[0] as Sharer;
     const controller = new AbortController();
-    let [openCalls, answeredCalls] = [calls.length, 0];
+    const unanswered = new Set(calls);
     const onEnded = (): void => {
-      openCalls -= 1;
+      for (const call of unanswered) if (!call.isOver) return;
       // A complete response is read to its end, which keeps the connection.
-      if (openCalls === 0 && answeredCalls < calls.length) controller.abort();
+      if (unanswered.size > 0) controller.abort();
     };
     for (const call of calls) call.onEnded = onEnded;
     const timer = scheduler.setTimeout(() => this.#release(group), HOLD_MS_MAX);
@@ -158,8 +163,8 @@ export class SharedRequests {
         this.#release(group);
         await readLines(response, (line) => {
           const answer = JSON.parse(line) as SharedAnswer;
-          answeredCalls += 1;
-          calls[answer.index]?.answer(answer);
+          const call = calls[answer.index] as Sharer;
+          if (unanswered.delete(call)) call.answer(answer);
         });
       } else {
         followsLoss = ok || status >= 500 || isGatewayError(status);
@@ -167,22 +172,18 @@ export class SharedRequests {
         response.body?.cancel().catch(() => {});
       }
     } catch (error) {
-      // A response that breaks off has other errors than a connection attempt, so it counts as lost.
-      followsLoss = answeredCalls > 0 || networkFailure(error).isLost;
+      // Once the response has begun, the node has all calls, whatever the error says.
+      followsLoss = unanswered.size < calls.length || networkFailure(error).isLost;
       if (!controller.signal.aborted) this.#pause(base);
     }
     scheduler.clearTimeout(timer);
-    this.#sendAlone(group, followsLoss);
+    for (const call of unanswered) call.sendAlone(followsLoss);
+    this.#release(group);
   }
 
   #pause(base: URL): void {
     this.#announced.delete(base);
     this.#pausedUntil.set(base, this.#parts.scheduler.now() + PAUSE_MS);
-  }
-
-  #sendAlone(group: Group, followsLoss: boolean): void {
-    for (const call of group.calls) if (!call.isOver) call.sendAlone(followsLoss);
-    this.#release(group);
   }
 
   /** Lets the later calls to a group's runs be sent. Idempotent. */

@@ -17,7 +17,7 @@ export interface SharedCall {
   readonly method: string;
   /** Relative to `/api/v1`, and encoded as in a URL. */
   readonly path: string;
-  readonly query?: Readonly<Record<string, string>> | undefined;
+  readonly query?: Readonly<Record<string, string | number | boolean>> | undefined;
   readonly headers?: Readonly<Record<string, string>> | undefined;
   readonly body?: unknown;
 }
@@ -26,8 +26,8 @@ export interface SharedCall {
 export interface SharedAnswer {
   /** Position of the call in the request, from 0. */
   readonly index: number;
-  /** The status that the call's own response would have. */
-  readonly status: number;
+  /** The status that the call's own response would have. Null if the response ends before the call does: repeat it to learn its outcome. */
+  readonly status: number | null;
   /** Its header `retry-after`, in seconds. */
   readonly retryAfter?: number | undefined;
   /** Its body, which is a problem if the status is 400 or more. */

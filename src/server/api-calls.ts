@@ -19,7 +19,7 @@ import { scheduleRunId } from "../schedules/schedule.ts";
 import type { Logger } from "../util/logger.ts";
 import { activeTracing } from "../workflow/execution/tracing.ts";
 import { checkRole } from "./access/access.ts";
-import { decodePart } from "./base/paths.ts";
+import { API_PATH, decodePart } from "./base/paths.ts";
 import { problemBody, problemOf, problemResponse, shortened } from "./problems.ts";
 import {
   type CallHeaders,
@@ -30,6 +30,7 @@ import {
   type RouteParts,
   requestIdOf,
   requestIdSchema,
+  type SharedResponse,
 } from "./routes/route.ts";
 import type { Metrics } from "./stats/metrics.ts";
 
@@ -123,8 +124,8 @@ export class ApiCalls {
           { ...context, about: { workflowId, ...(afterFailure && { afterFailure }) } },
           { id: itemId, outcome },
         ),
-      answerShared: (shared, index, signalOf) =>
-        this.#answerShared(context, shared, index, signalOf),
+      answerShared: (shared, index, response) =>
+        this.#answerShared(context, shared, index, response),
     };
     const tracing = activeTracing(node.core.logger);
     const handle = (): ReturnType<Route["handle"]> => handleConsistently(route, call);
@@ -190,22 +191,26 @@ export class ApiCalls {
     };
   }
 
-  /** Gives a call of a shared request the rate, the audit line and the metrics that it would have in a request of its own. */
+  /** Gives a call of a shared request the rate, the audit line, the span and the metrics that it would have in a request of its own. */
   async #answerShared(
     { request, env, caller }: RequestContext,
-    { method, path, query = {}, headers: sentHeaders = {}, body = {} }: SharedCall,
+    sent: SharedCall,
     index: number,
-    signalOf: () => AbortSignal,
+    response: SharedResponse,
   ): Promise<string> {
-    const { access, metrics } = this.#parts;
+    const { access, metrics, node } = this.#parts;
     const startedAt = performance.now();
-    const name = `${method} ${path}`;
+    const name = `${sent.method} ${sent.path}`;
     const route = this.#shareable.find(({ pattern }) => pattern.test(name))?.route;
     const context: RequestContext = { request, env, caller, about: { workflowId: null } };
-    const headers = new Map<string, string>();
-    for (const [header, value] of Object.entries(sentHeaders))
-      headers.set(header.toLowerCase(), value);
-    const auditId = auditIdOf(headers);
+    const input = sharedInput(sent, response);
+    const span =
+      route &&
+      activeTracing(node.core.logger)?.sharedCall(
+        route.method,
+        API_PATH + route.path,
+        input.headers,
+      );
     let audited: Route | undefined;
     let answer: CallAnswer;
     let code: string | undefined;
@@ -214,38 +219,45 @@ export class ApiCalls {
       if (index > 0 && caller.rate !== undefined) await caller.rate.countCall();
       if (route === undefined) throw notShareable(name);
       if (isAudited(route)) audited = route;
-      answer = await this.call(route, context, {
-        auditId,
-        path,
-        parameters: query,
-        headers,
-        checkRequest: ignore,
-        readBody: (schema) => checked(schema, body, "the body"),
-        releaseBody: ignore,
-        signalOf,
-      });
+      const call = (): Promise<CallAnswer> => this.call(route, context, input);
+      answer = await (span ? span.call(call) : call());
     } catch (error) {
-      const view = {
-        isExact: query["values"] === "exact",
-        areHidden: access.areValuesHidden(caller),
-      };
-      answer = this.failed(error, request, view);
+      const isExact = input.parameters["values"] === "exact";
+      answer = this.failed(error, request, { isExact, areHidden: access.areValuesHidden(caller) });
       code = problemOf(error).code;
     }
     const { status } = answer;
+    span?.end(status);
     if (audited !== undefined)
-      this.audit(audited, context, { id: auditId, outcome: code ?? `${status}` });
+      this.audit(audited, context, { id: input.auditId, outcome: code ?? `${status}` });
+    // The call is counted when it is repeated.
+    if (response.isStopped) return "";
     const label = route === undefined ? "none" : `${route.method} ${route.path}`;
     metrics.answered({ route: label, code: status }, performance.now() - startedAt);
     if (!(answer instanceof Response)) return lineOf({ index, status }, answer.text?.toString());
-    const retryAfter = answer.headers.get("retry-after");
-    const head = {
-      index,
-      status,
-      retryAfter: retryAfter === null ? undefined : Number(retryAfter),
-    };
-    return lineOf(head, await answer.text());
+    const seconds = answer.headers.get("retry-after");
+    const retryAfter = seconds === null ? undefined : Number(seconds);
+    return lineOf({ index, status, retryAfter }, await answer.text());
   }
+}
+
+function sharedInput(sent: SharedCall, { signalOf }: SharedResponse): CallInput {
+  const { path, query = {}, body = {} } = sent;
+  const headers = new Map<string, string>();
+  for (const [name, value] of Object.entries(sent.headers ?? {}))
+    headers.set(name.toLowerCase(), value);
+  const parameters = { ...query };
+  for (const name in parameters) parameters[name] = `${parameters[name]}`;
+  return {
+    auditId: auditIdOf(headers),
+    path,
+    parameters,
+    headers,
+    checkRequest: ignore,
+    readBody: (schema) => checked(schema, body, "the body"),
+    releaseBody: ignore,
+    signalOf,
+  };
 }
 
 /** Returns a line of a shared response. `body` is JSON text, or empty. */
@@ -271,7 +283,8 @@ export function auditIdOf(headers: CallHeaders): string {
 }
 
 function notShareable(found: string): Error {
-  const expected = "a start, a signal, an update, a query or a wait for a result";
+  const expected =
+    "the path of a start, a signal, an update, a query or a wait for a result, with its parameters in query";
   return new RequestRefusedError({ status: 404, expected, found });
 }
 

@@ -38,6 +38,8 @@ const HEADERS: Readonly<Record<string, string>> = {
   "referrer-policy": "no-referrer",
 };
 
+const SHARING_HEADERS: typeof HEADERS = { ...HEADERS, [SHARING_HEADER]: "true" };
+
 /** Tells Hono's adapter that the response is written. Its own constant fails if an application has let it replace the global Response. */
 const SENT = { headers: new Headers({ "x-hono-already-sent": "true" }), body: null } as Response;
 
@@ -62,8 +64,8 @@ export class ServerApp {
   /** Each kind of request has a limit of its own, so that the queries of a stuck run delay no change. */
   readonly #large: Readonly<Record<"changes" | "reads" | "shared", LargeBodies>>;
   readonly #calls: ApiCalls;
-  /** Headers of every response. */
-  readonly #headers: Readonly<Record<string, string>>;
+  /** Requests that have arrived where `POST /calls` is served. */
+  readonly #mayShare = new WeakSet<Request>();
 
   constructor(options: ServerAppOptions) {
     this.#options = options;
@@ -72,8 +74,6 @@ export class ServerApp {
     const large = () => new LargeBodies(inFlightBytesMax * LARGE_BODIES_SHARE, scheduler);
     this.#large = { changes: large(), reads: large(), shared: large() };
     this.#calls = new ApiCalls(options);
-    const isSharing = options.routes.includes(sharedRoute);
-    this.#headers = isSharing ? { ...HEADERS, [SHARING_HEADER]: "true" } : HEADERS;
     const hono = new Hono<{ Bindings: RequestBindings }>({
       getPath: (request) => pathBelow(basePath, request.url),
     });
@@ -123,12 +123,18 @@ export class ServerApp {
     });
   }
 
-  /** Handles one request. `env` has its socket, if there is one. With `outgoing`, the result must go straight to Hono's adapter. */
+  /**
+   * Handles one request. `env` has its socket, if there is one. With `outgoing`, the result must go straight to Hono's adapter.
+   * `POST /calls` is served and announced only if `isSharing` is true.
+   */
   async fetch(
     request: Request,
     env: RequestBindings = {},
     outgoing?: ServerResponse,
+    isSharing = false,
   ): Promise<Response> {
+    if (isSharing) this.#mayShare.add(request);
+    const always = isSharing ? SHARING_HEADERS : HEADERS;
     const { access, basePath, metrics, open } = this.#options;
     const startedAt = performance.now();
     const path = pathBelow(basePath, request.url);
@@ -153,7 +159,7 @@ export class ServerApp {
     const { ok, status } = response;
     const body = ok && request.method !== "HEAD" ? this.#bodies.get(request) : undefined;
     if (body !== undefined) {
-      const headers: Record<string, string> = { "cache-control": "no-store", ...this.#headers };
+      const headers: Record<string, string> = { "cache-control": "no-store", ...always };
       for (const [name, value] of response.headers) headers[name] = value;
       if (outgoing === undefined) return new Response(body, { status, headers });
       headers["content-length"] = `${Buffer.byteLength(body)}`;
@@ -161,7 +167,7 @@ export class ServerApp {
       outgoing.end(body);
       return SENT;
     }
-    for (const [name, value] of Object.entries(this.#headers)) response.headers.set(name, value);
+    for (const [name, value] of Object.entries(always)) response.headers.set(name, value);
     if (!response.headers.has("cache-control")) response.headers.set("cache-control", "no-store");
     return response;
   }
@@ -170,6 +176,10 @@ export class ServerApp {
     const { access, open } = this.#options;
     const { method, role } = route;
     this.#routes.set(request, `${method} ${route.path}`);
+    if (route === sharedRoute && !this.#mayShare.has(request)) {
+      const expected = "the option sharedRequests of serve, which POST /calls requires";
+      throw new RequestRefusedError({ status: 404, expected, found: "it off" });
+    }
     const caller = role === null ? UNAUTHENTICATED : await access.identify(request, env);
     if (!access.areValuesHidden(caller)) this.#seesValues.add(request);
     const context: RequestContext = { request, env, caller, about: { workflowId: null } };

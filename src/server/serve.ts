@@ -12,7 +12,7 @@ import { insideOf, type WorkflowRuntime } from "../runtime/workflow-runtime.ts";
 import { ExpiryWatch } from "../transport/certificate-expiry.ts";
 import { detached } from "../util/async-context.ts";
 import { OnceWarnings } from "../util/logger.ts";
-import { Access, isProxied } from "./access/access.ts";
+import { Access, isProxied, type RequestBindings } from "./access/access.ts";
 import {
   asPem,
   type CheckedOptions,
@@ -29,7 +29,6 @@ import { PageFiles } from "./page-files.ts";
 import { ChangeFeed } from "./reads/changes.ts";
 import { BulkOperations } from "./routes/bulk-operations.ts";
 import { ROUTES } from "./routes/routes.ts";
-import { sharedRoute } from "./routes/shared-request.ts";
 import { writeServerFile } from "./server-file.ts";
 import { Causes } from "./stats/causes.ts";
 import { Figures } from "./stats/figures.ts";
@@ -102,17 +101,14 @@ export async function serve(
     access: new Access({ ...checked, tokens }),
     audit,
     page: dashboard ? new PageFiles() : null,
-    routes: ROUTES.filter((route) => route !== sharedRoute || checked.sharedRequests),
+    routes: ROUTES,
     editor: checked.editor,
     basePath,
   });
   const warnings = new OnceWarnings(core.logger);
-  const fetch: RequestHandler = (request, env, outgoing) => {
-    if (checked.auth === null && isProxied(request, env)) warnings.warn("", {}, NO_AUTH);
-    return app.fetch(request, env, outgoing);
-  };
+  const { ownPort, fetch } = handlersOf(app, checked, () => warnings.warn("", {}, NO_AUTH));
   const listening = checked.listen
-    ? await detached(() => Listening.open(checked, fetch)).catch((error: unknown) => {
+    ? await detached(() => Listening.open(checked, ownPort)).catch((error: unknown) => {
         watchers.close();
         throw error;
       })
@@ -135,6 +131,24 @@ export async function serve(
   core.logger.info({ url }, "the node is served");
   const mounted = warnWithoutAuth(fetch, checked, () => warnings.warn("", { url }, NO_AUTH));
   return { url, ...mountsOf(mounted), close, [Symbol.asyncDispose]: close };
+}
+
+/** Returns the handlers of the server's own port and of its mounts. Both call `warn` for a request from a proxy if there is no `auth`. */
+function handlersOf(
+  app: ServerApp,
+  { auth, sharedRequests }: CheckedOptions,
+  warn: () => void,
+): Record<"ownPort" | "fetch", RequestHandler> {
+  const handlerOf =
+    (isSharing: boolean): RequestHandler =>
+    (request, env, outgoing) => {
+      if (auth === null && isProxied(request, env)) warn();
+      return app.fetch(request, env, outgoing, isSharing);
+    };
+  return {
+    ownPort: handlerOf(sharedRequests !== "never"),
+    fetch: handlerOf(sharedRequests === "always"),
+  };
 }
 
 function mountsOf(fetch: RequestHandler): Pick<RaftworkServer, "fetch" | "handler"> {
@@ -219,7 +233,11 @@ function watchersOf(node: ServedNode, checked: CheckedOptions): Watchers {
 
 // The listening port: plain HTTP or TLS, with a graceful close.
 
-type RequestHandler = ServerApp["fetch"];
+type RequestHandler = (
+  request: Request,
+  env?: RequestBindings,
+  outgoing?: ServerResponse,
+) => Promise<Response>;
 
 /** Number of consecutive ports to try if no port is configured. */
 const PORTS_TRIED = 10;

@@ -247,7 +247,7 @@ test.each([
     callTimeout: "2m",
     fetch: (url, init) => {
       const headers = new Headers(init.headers);
-      if (appended) headers.append("traceparent", headers.get("traceparent") ?? "");
+      if (appended) headers.append("traceparent", `00-${"a".repeat(32)}-${"b".repeat(16)}-01`);
       return fetch(url, { ...init, headers });
     },
   });

@@ -98,6 +98,24 @@ describe("calls that are made together", () => {
     ]);
   });
 
+  test("each get a span if the application's instrumentation gives the request one", async () => {
+    const spans = registerSdk();
+    const node = await openNode({ sharedRequests: true, auth: { anonymous: "operate" } });
+    const { client } = await warmClient(node.url, {
+      fetch: (url, init) => inSpan("request", () => node.server.fetch(new Request(url, init))),
+    });
+    await Promise.all([
+      inSpan("first", () => client.startWorkflow(double, 1)),
+      inSpan("second", () => outcomeOf(client.getRun("missing").signal("add"))),
+    ]);
+    expect(pathsOf(spans())).toEqual(
+      expect.arrayContaining([
+        "first > POST /api/v1/runs > start double",
+        "second > POST /api/v1/runs/{id}/signals/{name}",
+      ]),
+    );
+  });
+
   test("each need the role of their own route", async () => {
     const { node, tokens } = await openWithTokens({ name: "viewer", role: "read" });
     await node.runtime.startWorkflow(list, undefined, { workflowId: "l" });
@@ -213,6 +231,19 @@ describe("a call keeps a request of its own", () => {
     expect(paths).toEqual(["/api/v1/runs", "/api/v1/runs"]);
   });
 
+  test.each([undefined, true])(
+    "behind the application's middleware, unless sharedRequests is true: %s",
+    async (sharedRequests) => {
+      const node = await openNode({ sharedRequests, auth: { anonymous: "operate" } });
+      const mounted: Fetch = (url, init) => node.server.fetch(new Request(url, init));
+      const { client, paths } = await warmClient(node.url, { fetch: mounted });
+      await Promise.all(numbers(2).map((n) => client.startWorkflow(double, n)));
+      expect(paths).toEqual(sharedRequests ? ["/calls"] : ["/runs", "/runs"]);
+      const { status } = await mounted(new URL("api/v1/calls", node.url), { method: "POST" });
+      expect(status).toBe(sharedRequests ? 400 : 404);
+    },
+  );
+
   const authenticate = () => ({ name: "app", role: "operate" }) as const;
   test.each([
     { options: { sharedRequests: false }, isServed: false },
@@ -239,6 +270,22 @@ describe("a slow call", () => {
     await slow.signal("add", null);
     expect(await late).toEqual([]);
     expect(node.lines.filter(({ level }) => level === "error")).toEqual([]);
+  });
+
+  test("counts once towards the rate and in the metrics, although it is sent twice", async () => {
+    const { node, tokens } = await openWithTokens({ name: "ci", role: "operate", rate: "5/1h" });
+    const { client, paths } = await warmClient(node.url, { token: tokens[0] });
+    const slow = await node.runtime.startWorkflow(list, undefined, { workflowId: "slow" });
+    await node.runtime.runWorkflow(double, 2, { workflowId: "quick" });
+    const waits = ["slow", "slow", "quick"].map((id) => client.getRun(id).waitForCompletion());
+    await expect.poll(() => paths.length, EVENTUALLY).toBeGreaterThanOrEqual(3);
+    await slow.signal("add", null);
+    expect(await Promise.all(waits)).toEqual([[], [], 4]);
+    const headers = { authorization: `Bearer ${tokens[0]}` };
+    const metrics = await (await fetch(`${node.url}metrics`, { headers })).text();
+    expect(metrics.match(/_count{route="GET \/runs\/{id}\/result".*/g)).toEqual([
+      expect.stringMatching(/code="200".* 3$/),
+    ]);
   });
 
   test("takes effect once although it is sent twice", async () => {

@@ -14,7 +14,11 @@ async function post(url: string, body: unknown, headers = {}) {
     .split("\n")
     .filter(Boolean)
     .map((line) => JSON.parse(line));
-  return { status: response.status, lines: lines.toSorted((a, b) => a.index - b.index) };
+  return {
+    status: response.status,
+    order: lines.map(({ index }) => index),
+    lines: lines.toSorted((a, b) => a.index - b.index),
+  };
 }
 
 test("each call has its own query, headers and body", async () => {
@@ -24,13 +28,15 @@ test("each call has its own query, headers and body", async () => {
     { ...START, query: { unknown: "1" } },
     { ...START, body: { workflow: 7 } },
     { method: "POST", path: "/runs/%zz/signals/add" },
+    { method: "GET", path: "/runs/missing/result", query: { run: 1, continued: true } },
   ];
   const problem = { status: 400, body: { code: "ERR_INVALID_ARGUMENT" } };
-  expect((await post(url, { calls }, { "idempotency-key": "outer" })).lines).toMatchObject([
+  expect((await post(url, { calls })).lines).toMatchObject([
     { index: 0, status: 201, body: { workflowId: "order-7", runNumber: 1, started: true } },
     { index: 1, ...problem },
     { index: 2, ...problem },
     { index: 3, ...problem },
+    { index: 4, status: 404, body: { code: "ERR_WORKFLOW_NOT_FOUND" } },
   ]);
 });
 
@@ -67,6 +73,13 @@ test.each([
     detail: "calls.1.headers.a",
   },
   {
+    what: "one id for all calls",
+    calls: [START],
+    headers: { "idempotency-key": "k" },
+    status: 400,
+    detail: "in each of its calls",
+  },
+  {
     what: "another origin",
     calls: [START],
     headers: { origin: "https://other.test" },
@@ -85,10 +98,25 @@ test.each([
   },
 );
 
+test("small answers come before large ones, also if they are ready later", async () => {
+  const { url, runtime } = await openNode();
+  await runtime.startWorkflow("list", undefined, { workflowId: "l" });
+  const run = runtime.getRun("l");
+  await Promise.all([run.signal("add", "x".repeat(900_000)), run.signal("add", null)]);
+  await run.waitForCompletion();
+  const large = { method: "GET", path: "/runs/l/result" };
+  const { order } = await post(url, { calls: [large, large, START] });
+  expect(order[0]).toBe(2);
+  expect(order).toHaveLength(3);
+});
+
 test("a response ends without the calls that still wait, once another has been answered", async () => {
   const { url, runtime, audit } = await openNode();
   await runtime.startWorkflow("list", undefined, { workflowId: "l" });
   const wait = { method: "GET", path: "/runs/l/result", query: { wait: "5m" } };
-  expect((await post(url, { calls: [wait, START] })).lines).toMatchObject([{ index: 1 }]);
+  expect((await post(url, { calls: [wait, START] })).lines).toMatchObject([
+    { index: 0, status: null },
+    { index: 1, status: 201 },
+  ]);
   expect(audit()).toMatchObject([{ call: "POST /runs", outcome: "201" }]);
 });

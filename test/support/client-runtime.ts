@@ -16,7 +16,6 @@ import { isStreamed } from "../../src/server/base/streaming.ts";
 import { OpenRequests } from "../../src/server/open-requests.ts";
 import { BulkOperations } from "../../src/server/routes/bulk-operations.ts";
 import { ROUTES } from "../../src/server/routes/routes.ts";
-import { sharedRoute } from "../../src/server/routes/shared-request.ts";
 import { Causes } from "../../src/server/stats/causes.ts";
 import { allowManyListeners } from "../../src/util/abort-signal.ts";
 import type { Duration } from "../../src/util/duration.ts";
@@ -47,8 +46,10 @@ export class ClientRuntime extends HttpClient {
   private constructor(inside: ClusterRuntime, mode: ClientMode, through: (fetch: Fetch) => Fetch) {
     const scheduler = pumped(inside);
     const ids = new SeededIds(new SeededRandom(mode.seed + 2));
-    const routes = ROUTES.filter((route) => route !== sharedRoute || mode.sharing !== "never");
-    const options = { urls: "http://balancer.test", fetch: through(balancer(inside, routes)) };
+    const options = {
+      urls: "http://balancer.test",
+      fetch: through(balancer(inside, mode.sharing !== "never")),
+    };
     super(
       { ...options, interceptors: inside.cluster.interceptors },
       { scheduler, ids, pollMs: POLL_MS },
@@ -122,7 +123,7 @@ function shareAlways(): void {
   onTestFinished(() => spy.mockRestore());
 }
 
-function balancer(inside: ClusterRuntime, routes: typeof ROUTES): Fetch {
+function balancer(inside: ClusterRuntime, isSharing: boolean): Fetch {
   const cluster = inside.cluster.nodes;
   const apps = new WeakMap<NodeCore, ServerApp>();
   let turn = 0;
@@ -131,16 +132,17 @@ function balancer(inside: ClusterRuntime, routes: typeof ROUTES): Fetch {
     const nodeId = cluster.living[turn % cluster.living.length];
     if (nodeId === undefined) return new Response(null, { status: 503 });
     const core = cluster.core(nodeId);
-    const app = apps.get(core) ?? appOf(new PatientNode(cluster.node(nodeId), core), routes);
+    const app = apps.get(core) ?? appOf(new PatientNode(cluster.node(nodeId), core));
     apps.set(core, app);
     // The death of a node breaks its responses, also one that has begun.
     const { signal } = cluster.host(nodeId).dying;
     allowManyListeners(signal);
     const ended = new AbortController();
     const died = once(signal, "abort", ended).then(() => null);
-    const response = await Promise.race([app.fetch(new Request(url, init)), died]).finally(() =>
-      ended.abort(),
-    );
+    const response = await Promise.race([
+      app.fetch(new Request(url, init), {}, undefined, isSharing),
+      died,
+    ]).finally(() => ended.abort());
     if (response === null || signal.aborted) return new Response(null, { status: 502 });
     if (!isStreamed(response)) return response;
     return new Response(response.body?.pipeThrough(new TransformStream(), { signal }), response);
@@ -148,7 +150,7 @@ function balancer(inside: ClusterRuntime, routes: typeof ROUTES): Fetch {
 }
 
 /** Returns a handler without the parts that run on real time: metrics, figures and the change feed. */
-function appOf(node: ServedNode, routes: typeof ROUTES): ServerApp {
+function appOf(node: ServedNode): ServerApp {
   // No other call of a client may need more than `operate`.
   const authenticate = ({ url }: Request) =>
     ({
@@ -159,7 +161,7 @@ function appOf(node: ServedNode, routes: typeof ROUTES): ServerApp {
   const access = new Access({ ...checked, tokens: null });
   const unused = { metrics: { answered: () => {} }, figures: { stepsOf: () => [] }, page: null };
   const repairs = { causes: new Causes(node), bulk: new BulkOperations() };
-  const parts = { ...unused, node, access, routes, audit: silentLogger, basePath: "/" };
+  const parts = { ...unused, node, access, routes: ROUTES, audit: silentLogger, basePath: "/" };
   const open = new OpenRequests(silentLogger);
   return new ServerApp({ ...parts, ...repairs, open } as unknown as ServerAppOptions);
 }

@@ -74,9 +74,10 @@ export interface ServeOptions {
   readonly values?: "shown" | "hidden" | undefined;
   /**
    * If true, a client may send the calls that it makes together in one request to `POST /api/v1/calls`. Each call still needs its own role.
-   * Turn it off if a proxy or middleware allows or counts calls by their URL.
+   * Turn it off if a proxy allows or counts calls by their URL.
    *
-   * @defaultValue true; false with `auth.authenticate`, which would see only the shared request
+   * @defaultValue true on the server's own port; false with `auth.authenticate` and for `fetch` and `handler`, because your own function
+   * or middleware would see only the shared request
    */
   readonly sharedRequests?: boolean | undefined;
   /** If false, the API is served without the page. @defaultValue true */
@@ -116,7 +117,8 @@ export interface CheckedOptions {
   readonly auth: AuthOptions | null;
   readonly cors: readonly string[];
   readonly values: "shown" | "hidden";
-  readonly sharedRequests: boolean;
+  /** `ownPort`: not through `fetch` and `handler`. */
+  readonly sharedRequests: "always" | "ownPort" | "never";
   readonly dashboard: boolean;
   readonly editor: "none" | "vscode" | "cursor";
   readonly metrics: MetricsOptions;
@@ -166,11 +168,7 @@ export function checkServeOptions(options: ServeOptions | undefined): CheckedOpt
     auth: checkAuth(parsed.auth, tls),
     cors: checkCors(parsed),
     values: oneOf("serve.values", parsed.values, ["shown", "hidden"]),
-    sharedRequests: checkSwitch(
-      "sharedRequests",
-      parsed.sharedRequests,
-      parsed.auth?.authenticate === undefined,
-    ),
+    sharedRequests: checkSharing(parsed),
     dashboard: checkSwitch("dashboard", parsed.dashboard),
     editor: oneOf("serve.editor", parsed.editor, ["none", "vscode", "cursor"]),
     metrics: checkMetrics(parsed.metrics),
@@ -335,8 +333,13 @@ function checkAudit(options: AuditOptions | undefined): AuditOptions | null {
   });
 }
 
-function checkSwitch(option: string, input: boolean | undefined, isOn = true): boolean {
-  if (input === undefined || typeof input === "boolean") return input ?? isOn;
+function checkSharing({ sharedRequests, auth }: ServeOptions): CheckedOptions["sharedRequests"] {
+  if (sharedRequests === undefined) return auth?.authenticate === undefined ? "ownPort" : "never";
+  return checkSwitch("sharedRequests", sharedRequests) ? "always" : "never";
+}
+
+function checkSwitch(option: string, input: boolean | undefined): boolean {
+  if (input === undefined || typeof input === "boolean") return input ?? true;
   return refuse(option, "a boolean", input);
 }
 

@@ -70,12 +70,20 @@ export interface RouteCall<Query, Body> extends RouteParts {
   readonly auditRun: (workflowId: string | null, outcome: string, requestId?: string) => void;
   /** Converts the error of one item to the form that this caller may see. */
   readonly problemOf: (error: unknown) => ProblemAnswer;
-  /** Carries out one call of a shared request, and returns its line of the response. `signalOf` ends its waits. Never rejects. */
+  /** Carries out one call of a shared request, and returns its line of the response. Never rejects. */
   readonly answerShared: (
     call: SharedCall,
     index: number,
-    signalOf: () => AbortSignal,
+    response: SharedResponse,
   ) => Promise<string>;
+}
+
+/** The response to a shared request, as its calls see it. */
+export interface SharedResponse {
+  /** True if it has ended without the remaining calls, which the caller will repeat. */
+  readonly isStopped: boolean;
+  /** Returns the signal that ends their waits. */
+  readonly signalOf: () => AbortSignal;
 }
 
 /** Result of a handler. Without `body`, the response is empty; bytes are its JSON text, unless `type` names another media type. A Response is sent unchanged. */

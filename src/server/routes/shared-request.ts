@@ -1,11 +1,11 @@
 /**
  * `POST /calls`: several calls in one request. They are started in order, and each is answered with a line of JSON as soon as it ends.
  *
- * A proxy may hold the lines back until the response is complete. So the response ends soon after its first line, and the client repeats the
- * calls that it leaves unanswered. Their request ids make that safe.
+ * No call may hold the others up. A proxy can keep the lines until the response is complete, so the response ends soon after its first
+ * answer, and the client repeats the calls that are still in progress. Large answers take long to transfer, so they come last.
  */
 import * as v from "valibot";
-import { WaitTimeoutError } from "../../errors/index.ts";
+import { InvalidArgumentError, WaitTimeoutError } from "../../errors/index.ts";
 import { listOf } from "../../http/checked.ts";
 import {
   SHARED_BYTES_MAX,
@@ -17,18 +17,19 @@ import {
 import { recordOf } from "../../http/start-body.ts";
 import { allowManyListeners } from "../../util/abort-signal.ts";
 import { briefResponse } from "../base/streaming.ts";
-import { type Route, type RouteCall, route } from "./route.ts";
+import { type Route, type RouteCall, route, type SharedResponse } from "./route.ts";
 
 type Call = RouteCall<unknown, { readonly calls: readonly SharedCall[] }>;
 
-/** Longest time from the first line of a response to its end, in ms. */
+/** Longest time from the first answer to the end of the response, in ms. */
 const RESPONSE_MS_MAX = 500;
-const texts = v.optional(recordOf(v.string()));
+/** Answers are written as they come while they fit into this many bytes. The others are written at the end, the smallest first. */
+const PROMPT_BYTES_MAX = 256 * 1024;
 const sharedCall = v.strictObject({
   method: v.string(),
   path: v.string(),
-  query: texts,
-  headers: texts,
+  query: v.optional(recordOf(v.union([v.string(), v.number(), v.boolean()]))),
+  headers: v.optional(recordOf(v.string())),
   body: v.optional(v.unknown()),
 });
 
@@ -37,11 +38,15 @@ export const sharedRoute: Route = route({
   method: "POST",
   path: SHARED_PATH,
   role: "read",
-  summary: `Makes up to ${SHARED_CALLS_MAX} starts, signals, updates, queries and waits for results, each with the role of its own route. Repeat those that get no line. It is served only if responses have the header x-shared-requests`,
+  summary: `Makes up to ${SHARED_CALLS_MAX} starts, signals, updates, queries and waits for results, each with the role of its own route. It is served only if responses have the header x-shared-requests`,
   body: v.strictObject({ calls: listOf(sharedCall, SHARED_CALLS_MAX) }),
   bodyBytesMax: SHARED_BYTES_MAX,
   answers: { 200: "Shared" },
   handle: async (call) => {
+    if (call.idempotencyKey !== null) {
+      const [field, expected] = ["the request id of POST /calls", "in each of its calls instead"];
+      throw new InvalidArgumentError({ field, expected, found: "one for the whole request" });
+    }
     const answers = new Answers(call);
     const first = await answers.take();
     if (answers.isOver) return { status: 200, body: first, type: SHARED_TYPE };
@@ -61,52 +66,60 @@ export const sharedRoute: Route = route({
 });
 
 /** Starts the calls of a request, and collects their lines. */
-class Answers {
+class Answers implements SharedResponse {
+  isStopped = false;
   readonly #call: Call;
-  readonly #lines: Buffer[] = [];
-  /** Number of lines that are still to come. */
-  #missing: number;
+  /** Indexes of the calls that have no line yet. */
+  readonly #missing: Set<number>;
+  readonly #prompt: Buffer[] = [];
+  readonly #last: Buffer[] = [];
+  #promptBytes = 0;
   #wake = (): void => {};
   /** Ends the waits of the calls. It is made when the first one needs it. */
   #waits: AbortController | null = null;
 
   constructor(call: Call) {
     this.#call = call;
-    this.#missing = call.body.calls.length;
+    this.#missing = new Set(call.body.calls.keys());
     for (const [index, one] of call.body.calls.entries())
-      void call.answerShared(one, index, this.#signalOf).then(this.#add);
+      void call.answerShared(one, index, this).then((line) => this.#add(index, line));
   }
 
   /** True if the last line has been taken. */
   get isOver(): boolean {
-    return this.#missing === 0 && this.#lines.length === 0;
+    return this.#missing.size + this.#prompt.length + this.#last.length === 0;
   }
 
-  /** Waits for a line, and returns all that there are at the end of that turn. The calls of one commit end in one turn. */
+  /** Waits for an answer, and returns the lines that are due at the end of that turn. The calls of one commit end in one turn. */
   async take(): Promise<Buffer> {
-    if (this.#lines.length === 0 && this.#missing > 0)
+    if (this.#prompt.length === 0 && this.#missing.size > 0)
       await new Promise<void>((resolve) => (this.#wake = resolve));
     await new Promise<void>((resolve) => this.#call.node.core.scheduler.setImmediate(resolve));
-    return Buffer.concat(this.#lines.splice(0));
+    const last = this.#missing.size > 0 ? [] : this.#last.splice(0);
+    return Buffer.concat([...this.#prompt.splice(0), ...last.sort((a, b) => a.length - b.length)]);
   }
 
-  /** Leaves the remaining calls unanswered. A change is still carried out, and a wait ends as if its time were over. */
+  /** Asks the caller to repeat the remaining calls. A change is still carried out, and a wait ends as if its time were over. */
   stop(): void {
-    if (this.#missing === 0) return;
-    this.#missing = 0;
-    this.#wake();
+    if (this.#missing.size === 0) return;
+    this.isStopped = true;
+    this.#call.caller.rate?.refund(this.#missing.size).catch(() => {});
+    for (const index of this.#missing)
+      this.#add(index, `${JSON.stringify({ index, status: null })}\n`);
     this.#waits ??= new AbortController();
     this.#waits.abort(new WaitTimeoutError({ workflowId: "", timeoutMs: RESPONSE_MS_MAX }));
   }
 
-  readonly #add = (line: string): void => {
-    if (this.#missing === 0) return;
-    this.#missing -= 1;
-    this.#lines.push(Buffer.from(line));
+  #add(index: number, text: string): void {
+    if (!this.#missing.delete(index)) return;
+    const line = Buffer.from(text);
+    const fits = this.#promptBytes + line.length <= PROMPT_BYTES_MAX;
+    if (fits) this.#promptBytes += line.length;
+    (fits ? this.#prompt : this.#last).push(line);
     this.#wake();
-  };
+  }
 
-  readonly #signalOf = (): AbortSignal => {
+  readonly signalOf = (): AbortSignal => {
     if (this.#waits === null) {
       const waits = (this.#waits = new AbortController());
       const { abortSignal } = this.#call;

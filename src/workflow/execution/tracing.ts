@@ -119,6 +119,13 @@ export interface AttemptSpan {
   end(outcome: object): void;
 }
 
+/** The span of one call of a shared request. */
+export interface CallSpan {
+  /** Calls `fn` with this span active. */
+  call<T>(fn: () => T): T;
+  end(status: number): void;
+}
+
 /** Creates spans with one SDK. */
 export class Tracing {
   readonly #api: typeof Otel;
@@ -189,16 +196,42 @@ export class Tracing {
   /** Calls `fn` in the trace that a request's headers name. If the application's instrumentation is already in it, its span stays active. */
   inRequest<T>(headers: Iterable<[string, string]>, fn: () => T): T {
     const chosen = this.#guarded(() => {
-      const { context, propagation, trace, ROOT_CONTEXT } = this.#api;
-      const carrier = Object.fromEntries(headers);
-      // An instrumented `fetch` appends its own context to the header that the client has set. A list is invalid, so use its last entry.
-      const traceparent = carrier["traceparent"]?.split(",").at(-1)?.trim();
-      const sent = propagation.extract(ROOT_CONTEXT, { ...carrier, traceparent });
+      const { context, trace } = this.#api;
+      const sent = this.#sentContext(headers);
       const traceId = trace.getSpanContext(sent)?.traceId;
       const isActive = traceId === trace.getSpanContext(context.active())?.traceId;
       return traceId === undefined || isActive ? undefined : sent;
     });
     return chosen === undefined ? fn() : this.#within(chosen, fn);
+  }
+
+  /**
+   * Starts the span of a call that shares its request, in the trace that the call's headers name. It stands for the span that the
+   * application's instrumentation gives a request, so there is none if the shared request has none.
+   */
+  sharedCall(
+    method: string,
+    route: string,
+    headers: Iterable<[string, string]>,
+  ): CallSpan | undefined {
+    return this.#guarded(() => {
+      const { context, trace, SpanKind, SpanStatusCode } = this.#api;
+      const request = trace.getSpanContext(context.active());
+      if (request === undefined) return undefined;
+      const parent = this.#sentContext(headers);
+      const attributes = { "http.request.method": method, "http.route": route };
+      const options = { kind: SpanKind.SERVER, attributes, links: [{ context: request }] };
+      const span = this.#tracer.startSpan(`${method} ${route}`, options, parent);
+      return {
+        call: (fn) => this.#within(trace.setSpan(parent, span), fn),
+        end: (status) =>
+          this.#guarded(() => {
+            span.setAttribute("http.response.status_code", status);
+            if (status >= 500) span.setStatus({ code: SpanStatusCode.ERROR });
+            span.end();
+          }),
+      };
+    });
   }
 
   /**
@@ -226,6 +259,15 @@ export class Tracing {
   suppressed<T>(fn: () => T): T {
     const key = this.#api.createContextKey("OpenTelemetry SDK Context Key SUPPRESS_TRACING");
     return this.#within(this.#api.ROOT_CONTEXT.setValue(key, true), fn);
+  }
+
+  #sentContext(headers: Iterable<[string, string]>): Otel.Context {
+    const { propagation, ROOT_CONTEXT } = this.#api;
+    const carrier = Object.fromEntries(headers);
+    // An instrumented `fetch` appends its own context to the header that the client has set, which makes the header invalid. The client
+    // calls `fetch` outside of the caller's context, so only the first entry is in the caller's trace.
+    const traceparent = carrier["traceparent"]?.split(",")[0]?.trim();
+    return propagation.extract(ROOT_CONTEXT, { ...carrier, traceparent });
   }
 
   #startSpan(
