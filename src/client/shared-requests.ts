@@ -151,7 +151,7 @@ export class SharedRequests {
     };
     for (const call of calls) call.onEnded = onEnded;
     const timer = scheduler.setTimeout(() => this.#release(group), HOLD_MS_MAX);
-    let followsLoss = true;
+    let followsLoss = false;
     try {
       const headers = new Headers({ accept: SHARED_TYPE, "content-type": "application/json" });
       if (bearer !== undefined) headers.set("authorization", `Bearer ${bearer}`);
@@ -159,6 +159,7 @@ export class SharedRequests {
       const url = new URL(`api/v1${SHARED_PATH}`, base);
       const response = await fetch(url, { ...init, redirect: "manual" });
       const { ok, status } = response;
+      followsLoss = ok || status >= 500 || isGatewayError(status);
       if (ok && response.headers.get("content-type")?.startsWith(SHARED_TYPE) === true) {
         this.#release(group);
         await readLines(response, (line) => {
@@ -167,13 +168,11 @@ export class SharedRequests {
           if (unanswered.delete(call)) call.answer(answer);
         });
       } else {
-        followsLoss = ok || status >= 500 || isGatewayError(status);
         this.#pause(base);
         response.body?.cancel().catch(() => {});
       }
     } catch (error) {
-      // Once the response has begun, the node has all calls, whatever the error says.
-      followsLoss = unanswered.size < calls.length || networkFailure(error).isLost;
+      followsLoss ||= networkFailure(error).isLost;
       if (!controller.signal.aborted) this.#pause(base);
     }
     scheduler.clearTimeout(timer);

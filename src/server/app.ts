@@ -178,7 +178,7 @@ export class ServerApp {
     this.#routes.set(request, `${method} ${route.path}`);
     if (route === sharedRoute && !this.#mayShare.has(request)) {
       const expected = "the option sharedRequests of serve, which POST /calls requires";
-      throw new RequestRefusedError({ status: 404, expected, found: "it off" });
+      throw new RequestRefusedError({ status: 404, expected, found: "it turned off" });
     }
     const caller = role === null ? UNAUTHENTICATED : await access.identify(request, env);
     if (!access.areValuesHidden(caller)) this.#seesValues.add(request);
