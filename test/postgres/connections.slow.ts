@@ -202,18 +202,24 @@ describe("statements", () => {
     },
   );
 
-  test("appends do not go on scanning a log that was nearly empty when they were planned", async () => {
+  test("a prepared statement does not go on scanning a table that was nearly empty at its first use", async () => {
     const url = await server.createDatabase();
-    const node = await open(url, "a");
-    await query(url, "alter table raftwork.log set (autovacuum_enabled = off)");
-    await query(url, "vacuum analyze raftwork.log");
-    await node.runWorkflow(tour, Array(1500).fill("a"));
-    await node.close();
+    await query(
+      url,
+      `create schema raftwork;
+      create table raftwork.chain (id bigint primary key, text text) with (autovacuum_enabled = off);
+      insert into raftwork.chain values (0)`,
+    );
+    await query(url, "vacuum analyze raftwork.chain");
+    const database = await openDatabase({ url, schema: "raftwork" });
+    const append = `insert into raftwork.chain select $1, repeat('x', 200)
+      where exists (select from raftwork.chain where id = $1::bigint - 1)`;
+    for (let id = 1; id <= 1500; id += 1) await database.query(append, [id], true);
+    // The server publishes the counts of a session when it ends.
+    database.close();
     const counts =
-      "select n_tup_ins::int as rows, seq_tup_read::int as scanned from pg_stat_user_tables where relname = 'log'";
-    await expect
-      .poll(async () => (await query(url, counts))[0].rows, EVENTUALLY)
-      .toBeGreaterThan(1500);
+      "select n_tup_ins::int as rows, seq_tup_read::int as scanned from pg_stat_user_tables where relname = 'chain'";
+    await expect.poll(async () => (await query(url, counts))[0].rows, EVENTUALLY).toBe(1501);
     // With the first plan, it is over a million.
     expect((await query(url, counts))[0].scanned).toBeLessThan(200_000);
   });
