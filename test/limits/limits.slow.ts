@@ -12,7 +12,7 @@ import { suiteDirectory } from "../support/directories.ts";
 import { PostgresServer } from "../support/postgres.ts";
 import { IS_FULL } from "../support/suite.ts";
 import { INBOX_CALLS, NODE_CALLS, SHARED_CALLS } from "./calls.mjs";
-import { BODY_BYTES } from "./documented.mjs";
+import { BODY_BYTES, SHARED_BODY_BYTES } from "./documented.mjs";
 import { ROUTES } from "./routes.mjs";
 import { runRow, tooLarge } from "./rows.mjs";
 import { Http, SmallNode } from "./small-node.ts";
@@ -55,14 +55,15 @@ const BODIES: Table = Object.fromEntries(
   SERVED.filter(({ body }) => body !== undefined).map(({ method, path }) => {
     const post = ({ http }: { http: Http }, body: string): Promise<unknown> =>
       http.post(path.replaceAll(/[{}]/g, ""), body);
+    const limitBytes = path === "/calls" ? SHARED_BODY_BYTES : BODY_BYTES;
     const row = {
       limit: "the longest body",
       at: (world: { http: Http }) =>
-        expect(post(world, '{"unknown":1}'.padEnd(BODY_BYTES))).rejects.toMatchObject({
+        expect(post(world, '{"unknown":1}'.padEnd(limitBytes))).rejects.toMatchObject({
           status: 400,
         }),
-      past: (world: { http: Http }) => post(world, "{}".padEnd(BODY_BYTES + 1)),
-      refusal: tooLarge(BODY_BYTES),
+      past: (world: { http: Http }) => post(world, "{}".padEnd(limitBytes + 1)),
+      refusal: tooLarge(limitBytes),
     };
     return [`${method} ${path}`, [row]];
   }),

@@ -14,7 +14,9 @@ import {
   PREVIEWED_RUNS,
   QUEUE_KEYS,
   SEARCH_CHARACTERS,
+  SHARED_REQUEST_CALLS,
   STEP_QUEUES,
+  VALUE_BYTES,
 } from "./documented.mjs";
 import { longName, RUN } from "./fixtures.mjs";
 import {
@@ -224,6 +226,27 @@ export const ROUTES = {
       async ({ http }) => (await http.get("/approvals")).runs.length,
       APPROVAL_RUNS,
     ),
+  ],
+  "POST /calls": [
+    {
+      limit: "the most calls, each with the largest result",
+      at: async ({ api, http }) => {
+        const run = await api.startWorkflow("echo", text(VALUE_BYTES));
+        await run.waitForCompletion();
+        const calls = times(SHARED_REQUEST_CALLS, () => ({
+          method: "GET",
+          path: `${pathOf(run)}/result`,
+        }));
+        const { lines, bytes } = await http.measure("/calls", "application/x-ndjson", { calls });
+        assert.equal(lines, SHARED_REQUEST_CALLS);
+        assert(bytes > VALUE_BYTES);
+      },
+      past: ({ http }) =>
+        http.post("/calls", {
+          calls: times(SHARED_REQUEST_CALLS + 1, () => ({ method: "GET", path: "/runs/a/result" })),
+        }),
+      refusal: invalid(SHARED_REQUEST_CALLS),
+    },
   ],
   "POST /pending": oneList(
     BULK_ITEMS,

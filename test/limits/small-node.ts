@@ -81,9 +81,15 @@ export class Http {
     return response.status === 204 ? undefined : response.json();
   }
 
-  /** Counts the bytes and the lines of a response without keeping it. */
-  async measure(path: string, accept: string): Promise<{ bytes: number; lines: number }> {
-    const { body } = await this.#fetch(path, { headers: { accept } });
+  /** Counts the bytes and the lines of a response without keeping it. With `sent`, the request is a POST. */
+  async measure(
+    path: string,
+    accept: string,
+    sent?: object,
+  ): Promise<{ bytes: number; lines: number }> {
+    const headers = { accept, "content-type": "application/json" };
+    const method = sent === undefined ? "GET" : "POST";
+    const { body } = await this.#fetch(path, { method, headers, body: JSON.stringify(sent) });
     const size = { bytes: 0, lines: 0 };
     for await (const chunk of body as AsyncIterable<Uint8Array>) {
       size.bytes += chunk.length;
