@@ -16,10 +16,10 @@ import { MUTANTS } from "./mutants/mutants.ts";
  * Seeds of the host simulator that once failed: a node whose disk failed while it took another one
  * in could not be closed; a step that had waited for contact began at its first attempt again;
  * nodes that had moved were not found; a run's end was compared with that of a function which had
- * not seen its last signal; a node that led while it closed left a timer behind. They change with
- * every new draw in a plan.
+ * not seen its last signal; a node that led while it closed left a timer behind; a node that closed
+ * as it opened was taken for such a one. They change with every new draw in a plan.
  */
-const HOST_REGRESSIONS = [69, 82, 214, 483, 582, 9168, 20108];
+const HOST_REGRESSIONS = [69, 82, 214, 483, 582, 9168, 20108, 2701051003];
 
 /** Returns each known seed of a simulator once. */
 function knownSeeds(expected: Mutant["simulator"]): number[] {

@@ -211,6 +211,11 @@ export class HostNode {
     this.#around.world.trace.note(`${this.nodeId} closes`);
     try {
       await Promise.race([boot.opened.core.close({ drainMs }), boot.death]);
+      // A node that closes in the turn in which it has opened still has the immediates of `open`.
+      if (boot.scheduler.waiting > 0) {
+        const turn = new Promise<void>((resolve) => boot.scheduler.setImmediate(resolve));
+        await Promise.race([turn, boot.death]);
+      }
       this.#ended(boot);
     } catch (error) {
       this.#failed(boot, error);
