@@ -50,7 +50,7 @@ import type { StepDependencies } from "./leader/placement/step-link.ts";
 import { describeStepQueues } from "./leader/placement/step-queue-status.ts";
 import type { WorkerSettings } from "./leader/placement/workers.ts";
 import { StepTurn } from "./leader/steps/step-turn.ts";
-import { isInOldBranch } from "./leader/tasks/proposal-tasks.ts";
+import { isInOldBranch, mayReplaceCutStep } from "./leader/tasks/proposal-tasks.ts";
 import type { RunSlot } from "./leader/tasks/run-slot.ts";
 import { ProgressWatch } from "./leader/watch/progress-watch.ts";
 import { QueueWatch, type QueueWatchDependencies } from "./leader/watch/queue-watch.ts";
@@ -538,7 +538,15 @@ export class WorkflowEngine implements ExecutorOwner {
     // marker for a value that is too large (`REFUSAL_PREFIX`): a leader that accepted the value has
     // left events or rows that show it, or else nothing depends on its answer.
     const isPast = consumedThrough < slot.progress.maybeDispatchedThrough;
-    return isPast && !key.startsWith(REFUSAL_PREFIX) ? null : !isInOldBranch(slot, key);
+    if (isPast && !key.startsWith(REFUSAL_PREFIX)) return null;
+    if (isInOldBranch(slot, key)) return false;
+    if (mayReplaceCutStep(slot, key)) {
+      this.#logger.warn(
+        { workflowId: run.workflowId, runNumber: run.runNumber, key },
+        "a fork takes a marker's new branch where a saga was cut off; if a step of the old branch was running, undo it by hand",
+      );
+    }
+    return true;
   }
 
   reordered(run: ActiveRun, marker: string, name: string): void {

@@ -144,6 +144,8 @@ export class Ledger {
   readonly failedUndos: (RunRef & { readonly operation: string })[] = [];
   /** Kept steps that a warning has named as not compensated. */
   readonly unreached: (RunRef & { readonly operation: string })[] = [];
+  /** Markers whose new branch a fork has taken with a warning, because a saga was cut off. */
+  readonly replacedBranches: (RunRef & { readonly operation: string })[] = [];
   /**
    * Workflow ids in which a sibling has settled a `Promise.all` or `Promise.race` while a run of
    * the old code was awaiting a new marker in it.

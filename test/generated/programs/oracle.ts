@@ -70,7 +70,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
         facts.excuses("the user chose to repeat", facts.isDropped(effect, run)) ||
         facts.excuses(
           "a fork warned that it had not reached the step",
-          facts.isUnreached(effect, run),
+          facts.isUnreached(effect, run) || facts.isOfReplacedBranch(effect),
         ) ||
         facts.excuses(
           "a compensation failed",
@@ -597,6 +597,18 @@ class Facts {
     const isNamed = (line: RunRef & { operation: string }): boolean =>
       runName(line) === runName(fork) && line.operation === by.operation;
     return this.receipt(fork, by.site.path) === undefined && this.ledger.unreached.some(isNamed);
+  }
+
+  /** The step was running in a marker's old branch at a cut, and a fork has taken the new one. */
+  isOfReplacedBranch(effect: Effect): boolean {
+    const source = this.run(effect.by.run);
+    if (!this.isCut(source) || this.#isReceived(effect)) return false;
+    const forks = this.forksOf(source).map(runName);
+    return this.ledger.replacedBranches.some(
+      (line) =>
+        forks.includes(runName(line)) &&
+        effect.by.site.path.includes(`/${line.operation.slice("patch:".length)}.old`),
+    );
   }
 
   /**

@@ -147,6 +147,7 @@ export class World {
       const named = { workflowId, runNumber, operation: key };
       if (UNKNOWN_OUTCOME.test(message)) this.ledger.warned.push(named);
       if (message.startsWith("a fork undoes a saga")) this.ledger.unreached.push(named);
+      if (message.startsWith("a fork takes a marker")) this.ledger.replacedBranches.push(named);
       if (message.startsWith("a compensation failed")) this.ledger.failedUndos.push(named);
     };
     return {

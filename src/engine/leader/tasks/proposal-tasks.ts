@@ -9,6 +9,7 @@ import { isEngineKey } from "../../../model/base/operation-key.ts";
 import {
   type Command,
   encodeCommand,
+  OPEN_SAGA_PREFIX,
   type RunStart,
   type SentCall,
 } from "../../../model/commands/command.ts";
@@ -78,7 +79,8 @@ abstract class SimpleTask implements Task {
  * Returns true if code without this marker has already run past this point, so that the leader must
  * answer the marker with false. The history has no later event to show that, so these signs are
  * used:
- * - The run is a fork that keeps an effect of its source's old branch.
+ * - The run is a fork that keeps an effect of its source's old branch, or is cancelled and must
+ *   undo a step that may have been running there (`mayReplaceCutStep`).
  * - A saga is open, and an earlier leader may have started a compensation here, which older replay
  *   rules do not record.
  * - The state has an operation that the function has not created, such as a timer, a retry, or a
@@ -87,10 +89,12 @@ abstract class SimpleTask implements Task {
  * Nothing else is dispatched until the answer is recorded (`pendingDecisions`), so a crash leaves
  * no effect of the new branch.
  */
-export function isInOldBranch({ run, executor, progress }: RunSlot, marker: string): boolean {
+export function isInOldBranch(slot: RunSlot, marker: string): boolean {
+  const { run, executor, progress } = slot;
   if (executor === null) return false;
   const { call, operations } = executor;
   if (call.fork?.staysUnpatched(marker) && !marker.startsWith(REFUSAL_PREFIX)) return true;
+  if (run.cancelRequested && mayReplaceCutStep(slot, marker)) return true;
   if (operations.cleanUp?.openSagas?.size && !call.rules.recordsCompensationStarts) {
     const seq = executor.consumedThrough;
     if (seq <= progress.maybeDispatchedThrough && seq !== run.suspendedThrough) return true;
@@ -102,6 +106,18 @@ export function isInOldBranch({ run, executor, progress }: RunSlot, marker: stri
     if (!isEngineKey(key) && !operations.isCreated(key)) return true;
   }
   return false;
+}
+
+/**
+ * True in a fork for a marker that the source passed on the old branch while a saga was open. A
+ * step after the marker may have been running when the source was cut off. Its start has no record,
+ * so nothing would undo or list it if the fork took the new branch.
+ */
+export function mayReplaceCutStep({ run, executor }: RunSlot, marker: string): boolean {
+  if (!executor?.call.fork || marker.startsWith(REFUSAL_PREFIX)) return false;
+  const { pendingBefore = 0, patched } = executor.call.fork.inherited;
+  if (executor.consumedThrough >= pendingBefore || patched.includes(marker)) return false;
+  return [...run.pendingOperations()].some(({ key }) => key.startsWith(OPEN_SAGA_PREFIX));
 }
 
 /**

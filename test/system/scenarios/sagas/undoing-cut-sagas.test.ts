@@ -7,6 +7,7 @@ import { defineGraph, defineQueue, defineWorkflow, WorkflowRuntime } from "raftw
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { temporaryDirectory } from "../../../support/processes/directories.ts";
+import { recordingLogger } from "../../../support/recording-logger.ts";
 import { openIn } from "../support/modes.ts";
 
 const orders = defineQueue({ name: "orders", concurrency: 10 });
@@ -425,3 +426,51 @@ test("a cancelled fork refunds the charges in flight of 150 sagas in one run", a
   expect(charged.size).toBe(0);
   expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
 });
+
+describe.each(["around the saga", "at its first step", "at a later step"])(
+  "a marker %s replaces the charge that was in flight at the cut",
+  (place) => {
+    async function cutAndDeploy() {
+      const charged = new Set();
+      const lines = [];
+      const charge = (saga) =>
+        saga.step(
+          "charge",
+          () => (charged.has("old") ? "old" : new Promise(() => charged.add("old"))),
+          { compensate: () => void charged.delete("old") },
+        );
+      const order = (hasMarker) =>
+        defineWorkflow({ name: "order", version: 1 }, async (ctx) => {
+          const isNew = (at) => hasMarker && at === place && ctx.isPatched("invoice");
+          if (isNew("around the saga")) return ctx.step("invoice", () => {});
+          return ctx.saga("order", async (saga) => {
+            if (place === "at a later step")
+              await saga.step("reserve", () => {}, { compensate() {} });
+            return isNew(place) ? saga.step("invoice", () => {}) : charge(saga);
+          });
+        });
+      const logger = recordingLogger(lines);
+      const runtime = await TestRuntime.open({ workflows: [order(false)], stepGrace: 0, logger });
+      onTestFinished(() => runtime.close());
+      const run = await runtime.startWorkflow("order");
+      await runtime.sleep("1s");
+      await run.terminate();
+      await runtime.restart({ workflows: [order(true)] });
+      const warnings = () => lines.filter(({ message }) => message.includes("new branch"));
+      return { runtime, run, charged, warnings };
+    }
+
+    test("a fork takes the new branch, and warns once that the charge may stand", async () => {
+      const { run, warnings } = await cutAndDeploy();
+      await (await run.fork()).waitForCompletion();
+      expect(warnings()).toMatchObject([{ level: "warn", fields: { key: "patch:invoice" } }]);
+    });
+
+    test("a cancelled fork refunds the charge", async () => {
+      const { runtime, run, charged, warnings } = await cutAndDeploy();
+      await run.fork({ cancelled: true });
+      await runtime.sleep("10m");
+      expect([[...charged], warnings()]).toEqual([[], []]);
+    });
+  },
+);
