@@ -118,6 +118,8 @@ function isOfItsRun({ message, fields }: LogLine): boolean {
 async function expectAlive(cluster: NodeCluster, workflowId: string): Promise<void> {
   const options = { workflowId };
   expect(cluster.living).toEqual(NODES);
+  // A well-formed EnvironmentSet holds the cluster, as it is meant to.
+  await cluster.wait(cluster.node("n1").cluster.release());
   const started = await cluster.wait(cluster.node("n1").startWorkflow(work, "value", options));
   expect(await cluster.wait(started.waitForCompletion())).toBe("value");
   for (const nodeId of NODES) {
