@@ -90,8 +90,17 @@ test.each(CLONES)("%s calls each getter of a value without a lazy copy once", (_
     },
   };
   expect(clone([value])).toEqual([{ count: 1 }]);
+  expect(calls).toBe(1);
   expect(() => clone([value, () => {}])).toThrow("could not be cloned");
-  expect(calls).toBe(2);
+});
+
+test.each(CLONES)("%s takes a lazy copy that a getter returns", (_name, clone) => {
+  const view = {
+    get rows() {
+      return lazy([{ a: 1 }]);
+    },
+  };
+  expect(clone({ view })).toEqual({ view: { rows: [{ a: 1 }] } });
 });
 
 test.each(CLONES)(

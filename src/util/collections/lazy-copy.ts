@@ -232,7 +232,7 @@ function wrapClones(): void {
     try {
       return Reflect.apply(clone, self, args);
     } catch (error) {
-      if (!hasLazyCopy(args[0])) throw error;
+      if (!mayHaveLazyCopy(args[0])) throw error;
       return Reflect.apply(clone, self, args.with(0, withoutProxies(args[0])));
     }
   };
@@ -245,8 +245,8 @@ function wrapClones(): void {
   );
 }
 
-/** Searches a value without calling its getters. */
-function hasLazyCopy(root: unknown): boolean {
+/** Searches a value without calling its getters, any of which may return a lazy copy. */
+function mayHaveLazyCopy(root: unknown): boolean {
   const objects = new Set<object>();
   const add = (value: unknown): void => {
     if (typeof value !== "object" || value === null) return;
@@ -258,19 +258,23 @@ function hasLazyCopy(root: unknown): boolean {
     if (handlerOf(object) !== undefined) return true;
     if (types.isMap(object) || types.isSet(object))
       for (const entry of object.entries()) entry.forEach(add);
-    else
-      for (const key of Object.keys(object))
-        add(Object.getOwnPropertyDescriptor(object, key)?.value);
+    else {
+      for (const key of Object.keys(object)) {
+        const field = Object.getOwnPropertyDescriptor(object, key) ?? {};
+        if ("get" in field) return true;
+        add(field.value);
+      }
+    }
   }
   return false;
 }
 
 /**
  * Replaces the lazy copies in a value with ordinary objects, and copies the objects on the way to
- * them.
+ * them or to a getter. It calls each getter once.
  */
 function withoutProxies(value: unknown, copies = new Map<unknown, object>()): unknown {
-  if (copies.has(value) || !hasLazyCopy(value)) return copies.get(value) ?? value;
+  if (copies.has(value) || !mayHaveLazyCopy(value)) return copies.get(value) ?? value;
   const ordinary = (part: unknown): unknown => withoutProxies(part, copies);
   const begun = <T extends object>(copy: T): T => copies.set(value, copy).get(value) as T;
   if (types.isMap(value)) {
