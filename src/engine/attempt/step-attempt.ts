@@ -200,9 +200,13 @@ export class StepAttempt {
   /**
    * Counts this attempt for `StepReaders.isRetrying` if an earlier attempt has failed. Its number
    * does not show that, because the number also grows when an attempt is lost with its node.
+   *
+   * A timeout does not count. A lazy copy causes none, but ordinary copies in a loop can, and would
+   * then do so in every further attempt.
    */
   #countRetry(): void {
     const { slot, operation } = this.#options;
+    if (operation.hasTimedOut) return;
     if (slot.executor === null || !slot.run.pending(operation.key)?.attempt) return;
     this.#countedIn = slot.executor.useStepReaders();
     this.#countedIn.countRetry(1);

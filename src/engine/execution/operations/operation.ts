@@ -308,6 +308,8 @@ interface StepCount {
 interface FailedAttempts {
   readonly newestFailed: number;
   readonly isGivenUp: boolean;
+  /** True if the latest one exceeded its `timeout`. */
+  readonly hasTimedOut: boolean;
   /**
    * True if some attempt ended without an answer from the service that it called, and so may have
    * taken effect.
@@ -460,6 +462,11 @@ export class Operation {
     return this.#count?.isGivenUp === true;
   }
 
+  /** True if the latest failed attempt exceeded its `timeout`. */
+  get hasTimedOut(): boolean {
+    return this.#count?.hasTimedOut === true;
+  }
+
   /**
    * True if an attempt before `attempt` may have taken effect: it got no answer from the service
    * that it called, or it was lost with its node. A lost attempt leaves no event, and shows only as
@@ -480,6 +487,7 @@ export class Operation {
       waits,
       newestFailed: attempt,
       isGivenUp: isGivenUp(failure),
+      hasTimedOut: failure.code === "ERR_STEP_TIMEOUT",
       isUnanswered: this.mayHaveTakenEffect(attempt) || isUnanswered(failure),
     };
   }
@@ -494,6 +502,7 @@ export class Operation {
       waits: 0,
       newestFailed,
       isGivenUp: this.wasGivenUp,
+      hasTimedOut: this.hasTimedOut,
       isUnanswered: this.#count?.isUnanswered === true,
     };
   }

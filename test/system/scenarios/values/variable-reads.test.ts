@@ -88,6 +88,27 @@ plainTest("a retry that has ended does not make later steps copy everything", as
   expect(await runtime.runWorkflow(workflow)).toBe(true);
 });
 
+plainTest(
+  "a retry whose ordinary copies take too long is followed by one with lazy copies",
+  async () => {
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      const list = await ctx.replicatedVar("list", LARGE);
+      const loop = ({ attempt }) => {
+        times(12, () => list.value);
+        if (attempt === 1) throw new Error("503");
+        return types.isProxy(list.value) ? attempt : new Promise(() => {});
+      };
+      return ctx.step("export", loop, { timeout: "2s", retry: { maximumAttempts: 3 } });
+    });
+    await using runtime = await TestRuntime.open({
+      workflows: [workflow],
+      stepGrace: 0,
+      ...quiet(),
+    });
+    expect(await runtime.runWorkflow(workflow)).toBe(3);
+  },
+);
+
 plainTest("a query that throws without a lazy copy is called once", async () => {
   let calls = 0;
   const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
