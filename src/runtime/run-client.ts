@@ -462,10 +462,9 @@ export class RunClient implements BulkClient {
   async checkScheduled(name: string, raw: unknown, dispatch?: DispatchOptions): Promise<void> {
     const { version, queueKey, priority } = dispatch ?? {};
     const { workflow, input } = await this.newestOf(name, raw, version);
-    const options = { field: "input", limitBytes: this.#options.payloadBytesMax };
-    await withValidated({ schema: workflow.input, field: "input" }, input, (value) =>
-      encodeChecked(value, options),
-    );
+    await withValidated({ schema: workflow.input, field: "input" }, input, () => null);
+    // A schedule stores the input as it is given, and applies the schema at each start.
+    encodeChecked(input, { field: "input", limitBytes: this.#options.payloadBytesMax });
     if (dispatch === undefined) return;
     parseQueueEntry(workflow, { queueKey, priority, debounce: null }, "schedule.start");
     const knownLevel = await this.#options.levelOfOthers?.(this.#readBounds("schedule"));

@@ -3,9 +3,11 @@
 import { defineQueue, defineWorkflow } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
+import { z } from "zod";
 import { scheduleWorkflow } from "../../../src/builtins/schedules/schedule.ts";
 import { OWN_COMMAND_LEVELS } from "../../../src/model/commands/command-levels.ts";
 import { NODES, openWithLeader, pause } from "../../cluster/support/open.ts";
+import { recordingLogger } from "../../support/recording-logger.ts";
 
 const queue = defineQueue({ name: "syncs", perKey: { concurrency: 1 } });
 const syncOf = (version: number) =>
@@ -26,6 +28,15 @@ test("30 customers with a key each get all of their 90 syncs", async () => {
   }
   await runtime.sleep("190m");
   expect(await runtime.countRuns({ status: "completed" })).toBe(90);
+});
+
+test("a schedule whose schema gives a value that cannot be stored is created, and reports it", async () => {
+  const input = z.number().transform((cents) => () => cents);
+  const bill = defineWorkflow({ name: "bill", version: 1, input }, async () => {});
+  await using runtime = await TestRuntime.open({ workflows: [bill], logger: recordingLogger([]) });
+  const schedule = await runtime.schedule(bill, { ...hourly, input: 5 });
+  await runtime.sleep("3h");
+  expect((await schedule.describe()).lastError).toContain("UnserializableValueError");
 });
 
 test("regular, triggered and backfilled runs share the limit of their key", async () => {
