@@ -79,8 +79,7 @@ abstract class SimpleTask implements Task {
  * Returns true if code without this marker has already run past this point, so that the leader must
  * answer the marker with false. The history has no later event to show that, so these signs are
  * used:
- * - The run is a fork that keeps an effect of its source's old branch, or is cancelled and must
- *   undo a step that may have been running there (`mayReplaceCutStep`).
+ * - The run is a fork that keeps an effect of its source's old branch.
  * - A saga is open, and an earlier leader may have started a compensation here, which older replay
  *   rules do not record.
  * - The state has an operation that the function has not created, such as a timer, a retry, or a
@@ -89,12 +88,10 @@ abstract class SimpleTask implements Task {
  * Nothing else is dispatched until the answer is recorded (`pendingDecisions`), so a crash leaves
  * no effect of the new branch.
  */
-export function isInOldBranch(slot: RunSlot, marker: string): boolean {
-  const { run, executor, progress } = slot;
+export function isInOldBranch({ run, executor, progress }: RunSlot, marker: string): boolean {
   if (executor === null) return false;
   const { call, operations } = executor;
   if (call.fork?.staysUnpatched(marker) && !marker.startsWith(REFUSAL_PREFIX)) return true;
-  if (run.cancelRequested && mayReplaceCutStep(slot, marker)) return true;
   if (operations.cleanUp?.openSagas?.size && !call.rules.recordsCompensationStarts) {
     const seq = executor.consumedThrough;
     if (seq <= progress.maybeDispatchedThrough && seq !== run.suspendedThrough) return true;
@@ -111,7 +108,8 @@ export function isInOldBranch(slot: RunSlot, marker: string): boolean {
 /**
  * True in a fork for a marker that the source passed on the old branch while a saga was open. A
  * step after the marker may have been running when the source was cut off. Its start has no record,
- * so nothing would undo or list it if the fork took the new branch.
+ * so the fork neither undoes nor lists it if the new branch leaves it out. The marker is true all
+ * the same, because it may just as well repair the step or its compensation.
  */
 export function mayReplaceCutStep({ run, executor }: RunSlot, marker: string): boolean {
   if (!executor?.call.fork || marker.startsWith(REFUSAL_PREFIX)) return false;

@@ -457,20 +457,39 @@ describe.each(["around the saga", "at its first step", "at a later step"])(
       await run.terminate();
       await runtime.restart({ workflows: [order(true)] });
       const warnings = () => lines.filter(({ message }) => message.includes("new branch"));
-      return { runtime, run, charged, warnings };
+      return { runtime, run, warnings };
     }
 
-    test("a fork takes the new branch, and warns once that the charge may stand", async () => {
-      const { run, warnings } = await cutAndDeploy();
-      await (await run.fork()).waitForCompletion();
-      expect(warnings()).toMatchObject([{ level: "warn", fields: { key: "patch:invoice" } }]);
-    });
-
-    test("a cancelled fork refunds the charge", async () => {
-      const { runtime, run, charged, warnings } = await cutAndDeploy();
-      await run.fork({ cancelled: true });
-      await runtime.sleep("10m");
-      expect([[...charged], warnings()]).toEqual([[], []]);
-    });
+    test.each([false, true])(
+      "a fork takes the new branch, and warns once that the charge may stand (cancelled: %s)",
+      async (cancelled) => {
+        const { runtime, run, warnings } = await cutAndDeploy();
+        await run.fork({ cancelled });
+        await runtime.sleep("10m");
+        expect(warnings()).toMatchObject([{ level: "warn", fields: { key: "patch:invoice" } }]);
+      },
+    );
   },
 );
+
+test("a cancelled fork runs a compensation that a marker has added since the cut", async () => {
+  const undone = [];
+  const order = (hasMarker) =>
+    defineWorkflow({ name: "order", version: 1 }, async (ctx) =>
+      ctx.saga("order", async (saga) => {
+        await saga.step("reserve", () => {}, { compensate: () => void undone.push("reserve") });
+        if (hasMarker && saga.isPatched("label"))
+          saga.addCompensation("label", () => void undone.push("label"));
+        await saga.waitForSignal("paid");
+      }),
+    );
+  const logger = recordingLogger([]);
+  await using runtime = await TestRuntime.open({ workflows: [order(false)], logger });
+  const run = await runtime.startWorkflow("order");
+  await runtime.sleep("1s");
+  await run.terminate();
+  await runtime.restart({ workflows: [order(true)] });
+  await run.fork({ cancelled: true });
+  await runtime.sleep("10m");
+  expect(undone).toEqual(["label", "reserve"]);
+});
