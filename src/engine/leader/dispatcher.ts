@@ -612,30 +612,31 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   /**
    * Removes timers and tasks that earlier leaders or executors left for operations that are no
    * longer pending.
-   *
-   * Those that the function has not created stay while it may yet create them, and are checked
-   * again after each turn. That is so while a marker is unanswered, and while the function waits
-   * for no context call: one with handlers is not blocked when it awaits something else.
    */
   #cleanUp(slot: RunSlot, executor: RunExecutor): void {
-    const { operations, patches, call } = executor;
-    const mayGoOn = patches?.isOpen || (operations.awaitable === 0 && call.ending === null);
-    const staysForNow = (key: string): boolean => {
-      if (!mayGoOn || operations.isCreated(key)) return false;
-      slot.term.hasToCleanUp = true;
-      return true;
-    };
+    const { operations } = executor;
     for (const { key } of [...slot.run.pendingOperations()].filter(isWaiting)) {
       // The function never has an operation for the engine's own keys, such as that of the run's
       // timeout.
-      if (operations.get(key) !== undefined || isEngineKey(key) || staysForNow(key)) continue;
+      if (operations.get(key) !== undefined || isEngineKey(key)) continue;
+      // A marker is unanswered, and its old branch may still create this operation. The timer
+      // stays, and is checked after the answer.
+      if (executor.patches?.isOpen && !operations.isCreated(key)) {
+        slot.term.hasToCleanUp = true;
+        continue;
+      }
       const { workflowId, runNumber } = slot.run;
       if (!operations.isCreated(key)) this.logger.warn({ workflowId, runNumber, key }, DROPS_TIMER);
       this.#own.cancelTimer(slot, key);
     }
     for (const [key, task] of slot.tasks) {
-      if (operations.get(key) === undefined && !staysForNow(key))
-        this.#release(slot, task.operation);
+      if (operations.get(key) !== undefined) continue;
+      // A step that the replay has not created loses its task but keeps its recorded start, as it
+      // does under a new leader. Corrected code then goes on counting its attempts.
+      if (!operations.isCreated(key)) {
+        slot.tasks.delete(key);
+        task.abandon(new CancelledError({ what: "The operation", reason: "" }));
+      } else this.#release(slot, task.operation);
     }
   }
 

@@ -538,4 +538,8 @@ describe("leadership moves", () => {
   test.each(seeds(SEEDS, SEED))("runs take the same path on all nodes (SEED=%d)", async (seed) => {
     await new World(seed).play();
   });
+
+  test("a step keeps its count of attempts when its leader replays the run with broken code", async () => {
+    await new World(140019).play();
+  });
 });

@@ -16,7 +16,8 @@ export class RunTerm {
   /** True once the function's end is proposed, so that later turns do not propose it again. */
   isEndProposed = false;
   /**
-   * True while the run has timers or tasks that the function has not created, but may yet create.
+   * True while the state has timers that the function has not created. They stay until a marker is
+   * answered: its old branch may need them.
    */
   hasToCleanUp = false;
   /**

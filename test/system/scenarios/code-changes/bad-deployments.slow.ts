@@ -355,24 +355,6 @@ test.each([
   expect([await run.waitForCompletion(), count()]).toEqual(["error", 1]);
 });
 
-test("a sleep keeps its timer while new code with a handler awaits a foreign promise before it", async () => {
-  const program = (foreign?: Promise<never>): AnyWorkflow =>
-    defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-      ctx.onSignal("note", nothing);
-      if (foreign) await foreign;
-      await ctx.sleep("30d");
-    });
-  await using runtime = await TestRuntime.open({ workflows: [program()] });
-  const run = await runtime.startWorkflow("w");
-  await runtime.sleep("1s");
-  await runtime.restart({ workflows: [program(new Promise(nothing))] });
-  await run.signal("note");
-  await runtime.sleep("10m");
-  await runtime.restart({ workflows: [program()] });
-  await runtime.sleep("30d");
-  expect(await runtime.listRuns()).toMatchObject({ runs: [{ status: "completed" }] });
-});
-
 test.each(["2m", "10m", "30d"] as const)(
   "one sleep of %s in a test suspends a run",
   async (time) => {
