@@ -13,7 +13,7 @@ import { unreachable } from "../../util/base/assert.ts";
 import { isThenable } from "../../util/base/thenable.ts";
 import type { Scheduler, TimerHandle } from "../../util/system/scheduler.ts";
 import { type AttemptSpan, activeTracing } from "../execution/base/tracing.ts";
-import type { StepWork } from "../execution/operations/operation.ts";
+import type { Operation, StepWork } from "../execution/operations/operation.ts";
 import { NO_TIMEOUTS, type StepTimeouts } from "../execution/operations/step-timeouts.ts";
 import type { StepReader, StepReaders } from "../execution/variables/step-readers.ts";
 import { SPREADABLE, StepRun, type StepRunOptions, type StepRunOwner } from "./step-run.ts";
@@ -29,6 +29,7 @@ export type AttemptEnd =
   | { readonly type: "outOfTime"; readonly error: Error };
 
 interface StepAttemptOptions extends StepRunOptions {
+  readonly operation: Pick<Operation, "key" | "name" | "hasTimedOut">;
   readonly work: StepWork;
   /** Time left of the step's total timeout; null if it has none. */
   readonly totalLeftMs: number | null;
