@@ -60,11 +60,9 @@ export class OrdersController {
       const { variables } = await this.workers.getRun(`order-${order.id}`).describe();
       return variables.progress ?? null;
     } catch (error) {
-      // The run is still in the inbox, or no worker has answered in time.
-      if (
-        error instanceof RaftworkError &&
-        (error.code === "ERR_WORKFLOW_NOT_FOUND" || error.retryable)
-      )
+      // The run is still in the inbox, the worker is being replaced, or none has answered in time.
+      const expected = ["ERR_WORKFLOW_NOT_FOUND", "ERR_RUNTIME_CLOSED"];
+      if (error instanceof RaftworkError && (expected.includes(error.code) || error.retryable))
         return null;
       throw error;
     }
