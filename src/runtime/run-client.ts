@@ -462,9 +462,16 @@ export class RunClient implements BulkClient {
   async checkScheduled(name: string, raw: unknown, dispatch?: DispatchOptions): Promise<void> {
     const { version, queueKey, priority } = dispatch ?? {};
     const { workflow, input } = await this.newestOf(name, raw, version);
-    await withValidated({ schema: workflow.input, field: "input" }, input, () => null);
-    // A schedule stores the input as it is given, and applies the schema at each start.
-    encodeChecked(input, { field: "input", limitBytes: this.#options.payloadBytesMax });
+    const options = { field: "input", limitBytes: this.#options.payloadBytesMax };
+    // A schedule stores the input as it is given, and a start stores the output of the schema. The
+    // route for validation serves both, so one of the two values has to be storable.
+    await withValidated({ schema: workflow.input, field: "input" }, input, (output) => {
+      try {
+        encodeChecked(input, options);
+      } catch {
+        encodeChecked(output, options);
+      }
+    });
     if (dispatch === undefined) return;
     parseQueueEntry(workflow, { queueKey, priority, debounce: null }, "schedule.start");
     const knownLevel = await this.#options.levelOfOthers?.(this.#readBounds("schedule"));
