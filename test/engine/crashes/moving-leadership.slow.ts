@@ -21,6 +21,7 @@ import { FakeDisk } from "../../support/nodes/fake-log.ts";
 import { finish } from "../../support/nodes/log-node.ts";
 import { cases } from "../../support/suite.ts";
 import { VirtualScheduler } from "../../support/virtual-scheduler.ts";
+import { expectWarning } from "../../support/warnings.ts";
 import { type Context } from "../../support/workflows.ts";
 import { commandsOf, Harness } from "../support/harness.ts";
 
@@ -58,6 +59,8 @@ async function runParts(
     // Code that cannot be replayed: the run is blocked on this node.
     if (program.world.node(program.at).isBroken) {
       program.world.forget(program);
+      // If a scope times out during this pause, it has no call to cancel.
+      if (depth > 0) expectWarning(/cancelled nothing/, { isOptional: true });
       await program.world.pause(5);
     }
     try {
