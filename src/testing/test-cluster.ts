@@ -134,7 +134,10 @@ export class TestCluster extends RunClient implements AsyncDisposable {
    * ```
    */
   sleep(duration: Duration): Promise<void> {
-    return this.#cluster.pump.sleep(parseTimeLeft(duration, "sleep: duration"));
+    const { pump } = this.#cluster;
+    // Time jumps past the nodes' periodic checks. The second sleep runs them, so that the next call
+    // finds nodes that have noticed the time.
+    return pump.sleep(parseTimeLeft(duration, "sleep: duration")).then(() => pump.sleep(0));
   }
 
   /**

@@ -243,8 +243,26 @@ test("waits out the minute in which the only node with a run's code may not lead
   await cluster.sleep("5s");
   const run = await cluster.startWorkflow(v2);
   await cluster.sleep("2s");
+  // A node that restarts at once may win the election itself.
+  await cluster.kill("a");
+  await cluster.leader();
   await cluster.restart("a");
   const from = cluster.now();
   expect(await run.waitForCompletion()).toBe(2);
   expect(cluster.now() - from).toBeGreaterThan(50_000);
 });
+
+test.each([[["61s"]], [["65s"]], [["35s", "35s"]]] as const)(
+  "after sleeps of %j, a start by name ignores the newer version of a dead node",
+  async (sleeps) => {
+    const ship = (version: number) =>
+      defineWorkflow({ name: "ship", version }, async () => version);
+    const [v1, v2] = [ship(1), ship(2)];
+    await using cluster = await TestCluster.open({ workflows: [v1], seed: 1 });
+    await cluster.restart("c", { workflows: [v1, v2] });
+    expect(await cluster.runWorkflow("ship")).toBe(2);
+    await cluster.kill("c");
+    for (const duration of sleeps) await cluster.sleep(duration);
+    expect(await cluster.runWorkflow("ship")).toBe(1);
+  },
+);
