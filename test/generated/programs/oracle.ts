@@ -488,8 +488,18 @@ class Facts {
     const parent = parents.at(-1);
     const child = parent && this.ledger.notesOf(parent).children.get(run.workflowId);
     if (parent === undefined || child === undefined || this.isCut(this.run(parent))) return true;
-    const isCancelled = child.isCancelled || !this.hasCompleted(this.run(parent), child.sagas);
+    const isCancelled =
+      (child.isCancelled && !this.#isCancelledTooLate(this.run(parent))) ||
+      !this.hasCompleted(this.run(parent), child.sagas);
     return child.cancellation !== undefined || !isCancelled;
+  }
+
+  /** The run's own end was already on its way, so it ended as it would have without the cancel. */
+  #isCancelledTooLate({ status, history }: EndedRun): boolean {
+    const last = history
+      .slice(0, -1)
+      .findLast(({ type }) => type !== "Signal" && type !== "Update");
+    return status !== "cancelled" && last?.type === "Cancel";
   }
 
   isBlocked(run: EndedRun): boolean {

@@ -126,6 +126,20 @@ test("a child starts over after a fork that chose to restart it, even if that fo
   expect(await violationsOf({ type: "program", root, actions }, 1)).toEqual([]);
 });
 
+test("a parent that has already failed terminates its child, although a cancel overtakes its end", async () => {
+  const saga = {
+    type: "saga",
+    body: [{ type: "step", undo: "compensate" }, { type: "step" }],
+  } as const;
+  const body = [
+    { type: "step", fails: "untilFork" },
+    { type: "child", body: [saga] },
+  ] as const;
+  const root = { type: "workflow", body: [{ type: "all", body }] } as const;
+  const actions = [{ type: "yes", afterCalls: 2 }, { type: "cancel" }] as const;
+  expect(await violationsOf({ type: "program", root, actions }, 1)).toEqual([]);
+});
+
 test("few programs need an exemption, or have a fork that is refused or blocked", async () => {
   const tally = new Tally();
   for (const seed of ON_ONE_NODE) tally.add(seed, (await outcomeOf(seed)).escapes);
