@@ -560,9 +560,15 @@ class Facts {
     return hasCause && (isWarned || isInterrupted);
   }
 
-  /** The description of the run names the compensation of this step as owed. */
+  /**
+   * The description of the run names the compensation of this step as owed. If a graph has
+   * continued as new during its undo, the debt stays with the earlier run, which must then need
+   * attention.
+   */
   owesUndo(run: EndedRun, path: string): boolean {
-    const owed = run.owedCompensations;
+    const owed = this.#partsOf(run)
+      .filter((part) => part === run || part.needsLook !== null)
+      .flatMap((part) => part.owedCompensations);
     return this.undos.some(({ site, operation }) => site.path === path && owed.includes(operation));
   }
 

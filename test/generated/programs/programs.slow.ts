@@ -74,6 +74,7 @@ for (const [seed, name] of [
   [1_204_728, "a fork drops a cancelled update whose sender saw only the end of the run"],
   [1_207_859, "a debounced run that has started takes no input, even before its step"],
   [1_217_276, "an update finds no handler in a run that is cancelled before it registers one"],
+  [2_701_081_670, "a graph that continues as new during its undo reports a failed compensation"],
 ] as const) {
   test(`${name} (--seed ${seed})`, async () => {
     expect((await outcomeOf(seed)).violations).toEqual([]);
