@@ -245,5 +245,27 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
         expect((await run.describe()).status).toBe(status);
       },
     );
+
+    test("reports a failed compensation on the run that tried it, and refuses to fork there", async () => {
+      const graph = pages(
+        () => ({}),
+        (_step, { data }) => {
+          if (data === 58) throw new Error("page 58 is gone");
+        },
+      );
+      await using runtime = await TestRuntime.open({ ...OPTIONS, workflows: [graph] });
+      const run = await runtime.startWorkflow(graph, INPUT);
+      await expect(run.waitForCompletion()).rejects.toThrow("page 58 is gone");
+
+      const { runs } = await runtime.listRuns({ needsLook: true, status: "continuedAsNew" });
+      expect(runs).toHaveLength(1);
+      const earlier = runtime.getRun(run.workflowId, { runNumber: runs[0].runNumber });
+      const { owedCompensations } = await earlier.describe();
+      expect(owedCompensations).toHaveLength(1);
+      await expect(earlier.fork({ from: owedCompensations[0] })).rejects.toMatchObject({
+        code: "ERR_FORK_REFUSED",
+        message: expect.stringContaining("by hand"),
+      });
+    });
   });
 });
