@@ -34,6 +34,8 @@ export interface Frame {
     readonly failedIn: Branches[];
     hasMarker: boolean;
     hasContinued: boolean;
+    /** How many bodies, of the function and its handlers, have neither returned nor thrown. */
+    running: number;
     readonly pending: Set<string>;
   };
   /** For each `try` around it, the idempotency keys of the results that its body has received. */

@@ -234,6 +234,7 @@ export class Interpreter {
         failedIn: [],
         hasMarker: false,
         hasContinued: false,
+        running: 0,
         pending: new Set(),
       },
       tried: [],
@@ -290,7 +291,12 @@ export class Interpreter {
   /** Runs the body of a function or a handler, and throws the errors that it has collected. */
   async #function(body: readonly Block[] | undefined, frame: Frame): Promise<void> {
     const errors: unknown[] = [];
-    await this.#sequence(body, { ...frame, errors });
+    frame.seen.running++;
+    try {
+      await this.#sequence(body, { ...frame, errors });
+    } finally {
+      frame.seen.running--;
+    }
     if (errors.length > 0) throw new AggregateError(errors, "some items have failed");
   }
 
@@ -680,10 +686,12 @@ export class Interpreter {
       ...block,
       sagas,
       isCancelled: false,
+      isCancelledAfterFunction: false,
     };
     notes.children.set(workflowId, child);
     ctx.abortSignal.addEventListener("abort", () => {
       child.isCancelled = true;
+      child.isCancelledAfterFunction = frame.seen.running === 0;
     });
     const [definition, input] = this.startOf(block);
     const run = (own: WorkflowContext): Promise<unknown> =>

@@ -116,6 +116,8 @@ export interface RunNotes {
 export interface ChildNotes extends ChildOptions {
   readonly sagas: readonly string[];
   isCancelled: boolean;
+  /** The parent's function and handlers had all ended when the cancellation arrived. */
+  isCancelledAfterFunction: boolean;
 }
 
 /** A signal or an update, as its sender saw it. */

@@ -488,14 +488,14 @@ class Facts {
     const parent = parents.at(-1);
     const child = parent && this.ledger.notesOf(parent).children.get(run.workflowId);
     if (parent === undefined || child === undefined || this.isCut(this.run(parent))) return true;
+    const isTooLate = child.isCancelledAfterFunction && this.#endsWithCancel(this.run(parent));
     const isCancelled =
-      (child.isCancelled && !this.#isCancelledTooLate(this.run(parent))) ||
-      !this.hasCompleted(this.run(parent), child.sagas);
+      (child.isCancelled && !isTooLate) || !this.hasCompleted(this.run(parent), child.sagas);
     return child.cancellation !== undefined || !isCancelled;
   }
 
-  /** The run's own end was already on its way, so it ended as it would have without the cancel. */
-  #isCancelledTooLate({ status, history }: EndedRun): boolean {
+  /** The run has recorded nothing between a cancel and an end that ignores it. */
+  #endsWithCancel({ status, history }: EndedRun): boolean {
     const last = history
       .slice(0, -1)
       .findLast(({ type }) => type !== "Signal" && type !== "Update");

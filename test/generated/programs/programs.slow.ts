@@ -74,7 +74,6 @@ for (const [seed, name] of [
   [1_204_728, "a fork drops a cancelled update whose sender saw only the end of the run"],
   [1_207_859, "a debounced run that has started takes no input, even before its step"],
   [1_217_276, "an update finds no handler in a run that is cancelled before it registers one"],
-  [2_701_081_670, "a graph that continues as new during its undo reports a failed compensation"],
 ] as const) {
   test(`${name} (--seed ${seed})`, async () => {
     expect((await outcomeOf(seed)).violations).toEqual([]);
@@ -139,6 +138,16 @@ test("a parent that has already failed terminates its child, although a cancel o
   const root = { type: "workflow", body: [{ type: "all", body }] } as const;
   const actions = [{ type: "yes", afterCalls: 2 }, { type: "cancel" }] as const;
   expect(await violationsOf({ type: "program", root, actions }, 1)).toEqual([]);
+});
+
+test("a graph that continues as new during its undo reports a failed compensation", async () => {
+  const next = [
+    { type: "node", undo: "compensate" },
+    { type: "node", undo: "addCompensation", undoFails: "once" },
+    { type: "node", answersLate: "untilFork", timeoutMs: 250 },
+  ] as const;
+  const root = { type: "graph", long: true, next } as const;
+  expect(await violationsOf({ type: "program", root, actions: [] }, 1)).toEqual([]);
 });
 
 test("few programs need an exemption, or have a fork that is refused or blocked", async () => {
