@@ -67,7 +67,8 @@ async function measure(dataDir: string, runs: number, pages: number): Promise<Fi
   await until(() => blocked > 0);
   const shownMs = performance.now() - openedAt;
   await forEachRun(runs, (id) => runtime.getRun(id).signal("renew"));
-  await until(() => blocked === runs);
+  // A run of the sample is replayed again for its signal, and so is blocked a second time.
+  await until(() => blocked >= runs);
   await delay(3000);
   const heapPerRun = (heapBytes() - heapBefore) / runs;
   await runtime.close();
