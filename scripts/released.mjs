@@ -103,7 +103,8 @@ function build(hash, { target, sharesModules }) {
     run("tar", "-xf", archive);
     rmSync(archive);
     if (sharesModules) symlinkSync(join(root, "node_modules"), join(partial, "node_modules"));
-    else run("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund");
+    // Under NODE_ENV=production, which the benchmarks set, npm would leave out the build tools.
+    else run("npm", "ci", "--include=dev", "--ignore-scripts", "--no-audit", "--no-fund");
     run(process.execPath, ...buildArguments(partial));
     renameSync(partial, target);
   } catch (error) {
