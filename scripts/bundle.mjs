@@ -116,7 +116,7 @@ export async function bundle(root) {
       input,
       external,
       platform: "node",
-      transform: { target: "node20.19" },
+      transform: { target: "node26" },
     });
     await build.write({
       dir: lib,

@@ -38,7 +38,7 @@ const ofInput = defineWorkflow({ name: "input", version: 1 }, async (ctx, { leng
   ctx.step("measure", () => measured(length)),
 );
 const ofSignal = defineWorkflow({ name: "signal", version: 1 }, async (ctx) => {
-  const { length } = (await ctx.waitForSignal("value")) as string;
+  const { length } = await ctx.waitForSignal<string>("value");
   return ctx.step("measure", () => measured(length));
 });
 const small = defineWorkflow({ name: "small", version: 1 }, async (ctx) =>

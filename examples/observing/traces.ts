@@ -7,17 +7,22 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { trace } from "@opentelemetry/api";
+import { context, propagation, trace } from "@opentelemetry/api";
+import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
+import { W3CTraceContextPropagator } from "@opentelemetry/core";
 import {
   InMemorySpanExporter,
-  NodeTracerProvider,
   SimpleSpanProcessor,
-} from "@opentelemetry/sdk-trace-node";
+  TracerProvider,
+} from "@opentelemetry/sdk-trace";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
 
 // Raftwork finds the registered SDK by itself.
 const exporter = new InMemorySpanExporter();
-new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
+const spanProcessors = [new SimpleSpanProcessor({ exporter })];
+trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors }));
+context.setGlobalContextManager(new AsyncLocalStorageContextManager());
+propagation.setGlobalPropagator(new W3CTraceContextPropagator());
 const tracer = trace.getTracer("shop");
 
 const shipOrder = defineWorkflow({ name: "ship_order", version: 1 }, async (ctx) =>

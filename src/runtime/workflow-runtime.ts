@@ -320,10 +320,10 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
   ): AnyWorkflow {
     const definition =
       typeof nameOrDefinition === "string"
-        ? (defineWorkflow(
+        ? defineWorkflow(
             { name: nameOrDefinition, version: version as number },
             fn as (ctx: unknown) => Promise<unknown>,
-          ) as AnyWorkflow)
+          )
         : nameOrDefinition;
     const { group, registry } = this.#core;
     group.definitionAdded(registry.add(definition));

@@ -9,7 +9,7 @@ test("a stream gives the lines that were written, with or without a last newline
   const unit = fc.constantFrom("a", "ö", "😀", "\r", "\u0085", "\u2028", "\u2029");
   const written = fc.array(fc.string({ unit, minLength: 1 }), { minLength: 1 });
   await fc.assert(
-    fc.asyncProperty(written, fc.constantFrom("", "\n"), fc.nat(60), async (lines, end, cut) => {
+    fc.property(written, fc.constantFrom("", "\n"), fc.nat(60), async (lines, end, cut) => {
       const bytes = Buffer.from(lines.join("\n") + end);
       const chunks = [bytes.subarray(0, cut), bytes.subarray(cut)];
       const read: string[] = [];

@@ -72,7 +72,7 @@ test("empty and repeated columns are dropped only as needed to fit the terminal"
   expect(head({ text: "none", style: "bad" }, 32)).toBe("WORKFL…  RUNNING  NODES  SIGNALS");
 });
 
-test("no line is wider than the terminal, including rows added later", () => {
+test("no line is wider than the terminal, including rows added later", async () => {
   const cell = fc.string({ unit: fc.constantFrom("a", "日"), maxLength: 60, size: "max" });
   const row = fc.array(cell, { minLength: 5, maxLength: 5 });
   const names = ["A", "B", "C", "D", "E"].map((name) => ({ name }));
@@ -86,7 +86,7 @@ test("no line is wider than the terminal, including rows added later", () => {
       expect(lines.filter((line) => stringWidth(line) > columns)).toEqual([]);
     },
   );
-  fc.assert(fits, { seed: 32, numRuns: 30 });
+  await fc.assert(fits, { seed: 32, numRuns: 30 });
 });
 
 test("colours are used only in terminals that support them", () => {

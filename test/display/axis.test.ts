@@ -66,11 +66,11 @@ describe("a time axis", () => {
     expect(axis.positionOf(5)).toBe(0);
   });
 
-  test("maps times to positions in order, and back", () => {
+  test("maps times to positions in order, and back", async () => {
     const span = fc
       .tuple(fc.nat(1e9), fc.nat(1e6))
       .map(([from, took]) => ({ from, to: from + took }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(span, { maxLength: 30 }), fc.array(fc.nat(2e9)), (spans, times) => {
         const busy = joined(spans.sort((one, other) => one.from - other.from));
         const whole = { from: 0, to: 2e9 };

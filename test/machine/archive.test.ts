@@ -55,10 +55,10 @@ test("a run keeps its history if the copy was of another run with its number", (
   expect(eventKeys(bench)).toHaveLength(6);
 });
 
-test("after a whole recall, the state is that of a cluster without an archive", () => {
+test("after a whole recall, the state is that of a cluster without an archive", async () => {
   const kind = fc.record({ isPacked: fc.boolean(), hasFailed: fc.boolean() });
   const batches = fc.array(fc.array(fc.nat({ max: 20 }), { maxLength: 4 }), { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(kind, batches, (options, choices) => {
       const [{ bench, archive, recalls }, plain] = [ended(options), ended(options).bench];
       const deletions = [{ through: 2 }, { from: 3, through: 5 }].map((part) =>

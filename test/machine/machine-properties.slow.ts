@@ -369,8 +369,8 @@ const never = (): boolean => false;
 const always = (): boolean => true;
 
 describe("the machine", () => {
-  test("gives the same state, results and effects however commands are batched (SEED=81)", () => {
-    const coins = fc.infiniteStream(fc.boolean());
+  test("gives the same state, results and effects however commands are batched (SEED=81)", async () => {
+    const coins = fc.iterator(fc.boolean(), { minLength: Infinity });
     const property = fc.property(groups, coins, coins, (played, cuts, restarts) => {
       const { bench: _, ...whole } = play(played, never, never);
       const { bench: __, ...single } = play(played, always, never);
@@ -379,19 +379,19 @@ describe("the machine", () => {
       const { bench: ___, ...random } = play(played, flip(cuts), flip(restarts));
       expect(random).toEqual(whole);
     });
-    fc.assert(property, { seed: 81, numRuns: cases(300) });
+    await fc.assert(property, { seed: 81, numRuns: cases(300) });
   });
 
-  test("is deterministic when the same commands are replayed (SEED=82)", () => {
+  test("is deterministic when the same commands are replayed (SEED=82)", async () => {
     const property = fc.property(groups, (played) => {
       const { bench: _, ...first } = play(played, never, never);
       const { bench: __, ...second } = play(played, never, never);
       expect(second).toEqual(first);
     });
-    fc.assert(property, { seed: 82, numRuns: cases(100) });
+    await fc.assert(property, { seed: 82, numRuns: cases(100) });
   });
 
-  test("matches the oracle, and in the full suite covers every outcome (SEED=90)", () => {
+  test("matches the oracle, and in the full suite covers every outcome (SEED=90)", async () => {
     const met = new Set<string>();
     const property = fc.property(groups, (played) => {
       const bench = new Bench();
@@ -419,12 +419,12 @@ describe("the machine", () => {
       expect(bench.machine.machineTime).toBe(oracle.time);
       expectSameRuns(bench, oracle);
     });
-    fc.assert(property, { seed: 90, numRuns: cases(5000) });
+    await fc.assert(property, { seed: 90, numRuns: cases(5000) });
     // The rarest outcomes need all cases.
     if (IS_FULL) expect([...met].toSorted()).toEqual(ALL_THAT_CAN_HAPPEN.toSorted());
   });
 
-  test("applies arbitrary well-formed commands (SEED=84)", () => {
+  test("applies arbitrary well-formed commands (SEED=84)", async () => {
     const property = fc.property(fc.array(anyCommand, { maxLength: 40 }), (commands) => {
       const bench = new Bench();
       expect(bench.apply(Number.MAX_SAFE_INTEGER, ...commands).results).toHaveLength(
@@ -433,10 +433,10 @@ describe("the machine", () => {
       bench.restart();
       expect(bench.apply(0, ...commands).results).toHaveLength(commands.length);
     });
-    fc.assert(property, { seed: 84, numRuns: cases(300) });
+    await fc.assert(property, { seed: 84, numRuns: cases(300) });
   });
 
-  test("survives any bytes: applies a batch, or throws a typed error and changes nothing (SEED=85)", () => {
+  test("survives any bytes: applies a batch, or throws a typed error and changes nothing (SEED=85)", async () => {
     const bytes = fc.oneof(
       fc.uint8Array({ maxLength: 60 }),
       fc
@@ -468,7 +468,7 @@ describe("the machine", () => {
       }
     });
     const numRuns = cases(4000);
-    fc.assert(property, { seed: 85, numRuns });
+    await fc.assert(property, { seed: 85, numRuns });
     expect(refused).toBeGreaterThan(numRuns / 4);
     expect(taken).toBeGreaterThan(numRuns / 8);
     const loaded = inMemory(bench);

@@ -269,7 +269,7 @@ describe("a retention plan", () => {
   });
 });
 
-test("leaves exactly what may be retained (SEED=87)", () => {
+test("leaves exactly what may be retained (SEED=87)", async () => {
   const run = fc.record({
     at: fc.nat({ max: 100 }),
     lasts: fc.option(fc.nat({ max: 100 })),
@@ -313,7 +313,7 @@ test("leaves exactly what may be retained (SEED=87)", () => {
     if (gone.some(({ own }) => own !== null)) expect(plainLeft).toEqual([]);
     expect(bench.machine.endedRuns).toBe(closed.length);
   });
-  fc.assert(property, { seed: 87, numRuns: 200 });
+  await fc.assert(property, { seed: 87, numRuns: 200 });
 });
 
 describe.each([undefined, 1e9])("over the limit, with a retention of %s", (retentionMs) => {

@@ -127,7 +127,7 @@ describe("the options of a start", () => {
   });
 });
 
-test("no operation key collides with the key of a run's own timer (SEED=86)", () => {
+test("no operation key collides with the key of a run's own timer (SEED=86)", async () => {
   const name = fc.oneof(
     fc.constantFrom("$timeout", "$start", "timeout", "$"),
     fc.string({ minLength: 1, maxLength: 9 }),
@@ -144,5 +144,5 @@ test("no operation key collides with the key of a run's own timer (SEED=86)", ()
       input === null ? "" : scopePath("", { kind: null, name: input[0], count: input[1] });
     expect([START_KEY, TIMEOUT_KEY]).not.toContain(operationKey(path, operation));
   });
-  fc.assert(property, { seed: 86, numRuns: 500 });
+  await fc.assert(property, { seed: 86, numRuns: 500 });
 });

@@ -3,7 +3,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { StartTimes } from "../../src/machine/operations/queues.ts";
 
-test("the number of allowed starts and the time of the next match a list of all starts (SEED=91)", () => {
+test("the number of allowed starts and the time of the next match a list of all starts (SEED=91)", async () => {
   const steps = fc.array(fc.record({ after: fc.nat({ max: 9 }), count: fc.nat({ max: 3 }) }), {
     maxLength: 200,
   });
@@ -30,5 +30,5 @@ test("the number of allowed starts and the time of the next match a list of all 
     times.forget(now);
     expect(times.isEmpty).toBe(true);
   });
-  fc.assert(property, { seed: 91, numRuns: 200 });
+  await fc.assert(property, { seed: 91, numRuns: 200 });
 });

@@ -28,18 +28,18 @@ describe("Fnv1a64", () => {
     expect(hash.hex()).toBe(hex);
   });
 
-  test("agrees with the definition (SEED=91)", () => {
+  test("agrees with the definition (SEED=91)", async () => {
     const property = fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       const hash = new Fnv1a64();
       hash.addBytes(bytes);
       expect(hash.hex()).toBe(naive(bytes));
     });
-    fc.assert(property, { seed: 91, numRuns: 500 });
+    await fc.assert(property, { seed: 91, numRuns: 500 });
   });
 });
 
 describe("a state's digest", () => {
-  test("does not depend on how the rows are split into pages (SEED=92)", () => {
+  test("does not depend on how the rows are split into pages (SEED=92)", async () => {
     const property = fc.property(rows, fc.nat(), (all, place) => {
       const at = place % (all.length + 1);
       expect(digestState([all.slice(0, at), [], all.slice(at)])).toBe(digestState([all]));
@@ -47,15 +47,15 @@ describe("a state's digest", () => {
       for (const row of all) digest.add([row]);
       expect(digest.hex()).toBe(digestState([all]));
     });
-    fc.assert(property, { seed: 92, numRuns: 300 });
+    await fc.assert(property, { seed: 92, numRuns: 300 });
   });
 
-  test("differs where rows differ (SEED=93)", () => {
+  test("differs where rows differ (SEED=93)", async () => {
     const property = fc.property(rows, rows, (one, other) => {
       const isSame = JSON.stringify(one) === JSON.stringify(other);
       expect(digestState([one]) === digestState([other])).toBe(isSame);
     });
-    fc.assert(property, { seed: 93, numRuns: 500 });
+    await fc.assert(property, { seed: 93, numRuns: 500 });
     const value = (text: string): Uint8Array => Buffer.from(text);
     expect(digestState([[{ key: "ab", value: value("c") }]])).not.toBe(
       digestState([[{ key: "a", value: value("bc") }]]),

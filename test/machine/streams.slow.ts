@@ -193,7 +193,7 @@ class NaiveStep {
   }
 }
 
-test("any mix of writes yields each attempt's chunks in order, with resets between attempts (SEED=36)", () => {
+test("any mix of writes yields each attempt's chunks in order, with resets between attempts (SEED=36)", async () => {
   const property = fc.property(fc.array(event, { maxLength: 40 }), fc.boolean(), (events, cut) => {
     const bench = running();
     const streams = new Map([
@@ -227,5 +227,5 @@ test("any mix of writes yields each attempt's chunks in order, with resets betwe
     else bench.apply(2, ...commands);
     for (const [name, expected] of streams) expect(parts(bench, name)).toEqual(expected);
   });
-  fc.assert(property, { seed: 36, numRuns: cases(300) });
+  await fc.assert(property, { seed: 36, numRuns: cases(300) });
 });

@@ -44,7 +44,7 @@ function isIn(key: string, { gte, lt }: KeyRange): boolean {
 }
 
 describe("attribute keys", () => {
-  test("sort like their values, and decode to them (SEED=95)", () => {
+  test("sort like their values, and decode to them (SEED=95)", async () => {
     const check = <T extends SingleValue>(one: T, other: T, order: number): void => {
       expect(compare(runsWithValue("x", one), runsWithValue("x", other))).toBe(order);
       expect(parseAttributeKey(keyOf(one)).value).toEqual(typeof one === "number" ? one + 0 : one);
@@ -59,10 +59,10 @@ describe("attribute keys", () => {
         check(...dates, Math.sign(dates[0].getTime() - dates[1].getTime()));
       },
     );
-    fc.assert(property, { seed: 95, numRuns: cases(3000) });
+    await fc.assert(property, { seed: 95, numRuns: cases(3000) });
   });
 
-  test("lie in the ranges of matching filters, and in no others (SEED=96)", () => {
+  test("lie in the ranges of matching filters, and in no others (SEED=96)", async () => {
     const property = fc.property(text, text, figure, figure, (one, other, least, value) => {
       const key = keyOf(one);
       expect(isIn(key, runsBetween("x", { prefix: other }))).toBe(one.startsWith(other));
@@ -73,7 +73,7 @@ describe("attribute keys", () => {
       expect(isIn(key, runsWithAttribute("x"))).toBe(true);
       expect(isIn(key, runsWithAttribute("xx"))).toBe(false);
     });
-    fc.assert(property, { seed: 96, numRuns: cases(3000) });
+    await fc.assert(property, { seed: 96, numRuns: cases(3000) });
   });
 
   test("are created for each string of a list, and not for hidden attributes", () => {
@@ -85,11 +85,11 @@ describe("attribute keys", () => {
 });
 
 describe("attributes", () => {
-  test("survive a round trip through their row (SEED=97)", () => {
+  test("survive a round trip through their row (SEED=97)", async () => {
     const property = fc.property(fc.array(attribute, { maxLength: 5 }), (all) => {
       expect(decodeAttributes(encodeAttributes(all))).toEqual(all);
     });
-    fc.assert(property, { seed: 97, numRuns: cases(1000) });
+    await fc.assert(property, { seed: 97, numRuns: cases(1000) });
   });
 
   test.each([

@@ -306,13 +306,13 @@ describe("serializing an error never throws", () => {
     expect(/\p{Surrogate}/u.test(failure.message)).toBe(false);
   });
 
-  test("for arbitrary values (SEED=51)", () => {
+  test("for arbitrary values (SEED=51)", async () => {
     const property = fc.property(fc.anything({ withBigInt: true, withMap: true }), (thrown) => {
       expect(errorOf(failureOf(thrown))).toBeInstanceOf(Error);
       const error = Object.assign(new Error("x", { cause: thrown }), { thrown });
       expect(sizeOf(failureOf(error))).toBeLessThanOrEqual(FAILURE_BYTES_MAX);
     });
-    fc.assert(property, { seed: 51, numRuns: cases(1000) });
+    await fc.assert(property, { seed: 51, numRuns: cases(1000) });
   });
 
   test("when Object.prototype is frozen", () => {

@@ -35,14 +35,14 @@ describe("assertWellFormed", () => {
     expect(check).toThrow(found);
   });
 
-  test("counts UTF-8 bytes (SEED=11)", () => {
+  test("counts UTF-8 bytes (SEED=11)", async () => {
     const property = fc.property(fc.string({ unit: "binary", maxLength: 100 }), (text) => {
       expect(utf8Size(text)).toBe(Buffer.byteLength(text));
     });
-    fc.assert(property, { seed: 11, numRuns: 500 });
+    await fc.assert(property, { seed: 11, numRuns: 500 });
   });
 
-  test("agrees with the byte length at the limit (SEED=12)", () => {
+  test("agrees with the byte length at the limit (SEED=12)", async () => {
     const character = fc.constantFrom("a", "é", "注", "😀");
     const property = fc.property(fc.array(character, { minLength: 50, maxLength: 260 }), (list) => {
       const text = list.join("");
@@ -50,6 +50,6 @@ describe("assertWellFormed", () => {
       if (fits) assertWellFormed(text, "name");
       else expect(() => assertWellFormed(text, "name")).toThrow(InvalidArgumentError);
     });
-    fc.assert(property, { seed: 12, numRuns: 300 });
+    await fc.assert(property, { seed: 12, numRuns: 300 });
   });
 });

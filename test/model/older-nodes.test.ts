@@ -14,12 +14,12 @@ function there(value: unknown): unknown {
 }
 
 describe("version 0.1.0 reads", () => {
-  test("Buffers and ArrayBuffers of every length as Uint8Arrays (SEED=61)", () => {
+  test("Buffers and ArrayBuffers of every length as Uint8Arrays (SEED=61)", async () => {
     const property = fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
       const value = { a: [Buffer.from(bytes)], b: bytes.buffer, c: bytes };
       expect(isDeepStrictEqual(there(value), { a: [bytes], b: bytes, c: bytes })).toBe(true);
     });
-    fc.assert(property, { seed: 61, numRuns: 500 });
+    await fc.assert(property, { seed: 61, numRuns: 500 });
   });
 
   test.each<{ name: string; value: unknown }>([

@@ -66,20 +66,20 @@ describe("operationKey", () => {
     expect(parseOperationKey(key)).toEqual({ scopes, ...parts });
   });
 
-  test("reads back what it wrote (SEED=21)", () => {
+  test("reads back what it wrote (SEED=21)", async () => {
     const property = fc.property(operation, ([scopes, parts]) => {
       const key = keyOf([scopes, parts]);
       expect(parseOperationKey(key)).toEqual({ scopes, ...parts });
       expect(scopeOfKey(key)).toBe(scopes.reduce(scopePath, ROOT_SCOPE));
     });
-    fc.assert(property, { seed: 21, numRuns: 2000 });
+    await fc.assert(property, { seed: 21, numRuns: 2000 });
   });
 
-  test("gives different operations different keys (SEED=22)", () => {
+  test("gives different operations different keys (SEED=22)", async () => {
     const property = fc.property(operation, operation, (one, other) => {
       expect(keyOf(one) === keyOf(other)).toBe(JSON.stringify(one) === JSON.stringify(other));
     });
-    fc.assert(property, { seed: 22, numRuns: 2000 });
+    await fc.assert(property, { seed: 22, numRuns: 2000 });
   });
 
   test.each([
@@ -101,7 +101,7 @@ describe("operationKey", () => {
     expect(() => parseOperationKey(key)).toThrow(MalformedBytesError);
   });
 
-  test("parses any string or refuses it with the same error (SEED=23)", () => {
+  test("parses any string or refuses it with the same error (SEED=23)", async () => {
     const property = fc.property(
       fc.string({ unit: fc.constantFrom("s", "/", ":", "#", "%", "0", "2", "F", "\n") }),
       (text) => {
@@ -113,6 +113,6 @@ describe("operationKey", () => {
         }
       },
     );
-    fc.assert(property, { seed: 23, numRuns: 2000 });
+    await fc.assert(property, { seed: 23, numRuns: 2000 });
   });
 });

@@ -110,24 +110,24 @@ const rich = fc.letrec((tie) => ({
 })).value;
 
 describe("values survive the round trip", () => {
-  test("plain values, as a 0 byte followed by JSON (SEED=41)", () => {
+  test("plain values, as a 0 byte followed by JSON (SEED=41)", async () => {
     const property = fc.property(plain, (value) => {
       const bytes = encodePayload(value, options);
       expect(bytes[0]).toBe(0);
       expect(Buffer.from(bytes.subarray(1)).toString()).toBe(JSON.stringify(value));
       expect(isDeepStrictEqual(roundTrip(value), value)).toBe(true);
     });
-    fc.assert(property, { seed: 41, numRuns: cases(1500) });
+    await fc.assert(property, { seed: 41, numRuns: cases(1500) });
   });
 
-  test("rich values (SEED=42)", () => {
+  test("rich values (SEED=42)", async () => {
     const property = fc.property(rich, (value) => {
       expect(isDeepStrictEqual(roundTrip(value), value)).toBe(true);
     });
-    fc.assert(property, { seed: 42, numRuns: cases(3000) });
+    await fc.assert(property, { seed: 42, numRuns: cases(3000) });
   });
 
-  test("the fast and the exact traversal agree on which values are plain (SEED=43)", () => {
+  test("the fast and the exact traversal agree on which values are plain (SEED=43)", async () => {
     const property = fc.property(rich, (value) => {
       const exact = exactCopy(value, options);
       const copy = plainCopy(value, options.limitBytes);
@@ -136,7 +136,7 @@ describe("values survive the round trip", () => {
       expect(isDeepStrictEqual(copy, JSON.parse(JSON.stringify(value)))).toBe(true);
       expect(isDeepStrictEqual(copy, exact.copy)).toBe(true);
     });
-    fc.assert(property, { seed: 43, numRuns: cases(1500) });
+    await fc.assert(property, { seed: 43, numRuns: cases(1500) });
   });
 
   test("a proxy is encoded as the traversal saw it, even if it changes later", () => {
@@ -442,12 +442,12 @@ describe("the size limit", () => {
     }
   });
 
-  test("counts no more than what is written (SEED=45)", () => {
+  test("counts no more than what is written (SEED=45)", async () => {
     const property = fc.property(rich, (value) => {
       const size = encodePayload(value, { ...options, limitBytes: Number.MAX_SAFE_INTEGER }).length;
       expect(encodePayload(value, { ...options, limitBytes: size })).toHaveLength(size);
     });
-    fc.assert(property, { seed: 45, numRuns: cases(1500) });
+    await fc.assert(property, { seed: 45, numRuns: cases(1500) });
   });
 
   test("counts a large typed array before it is converted to text", () => {
@@ -485,7 +485,7 @@ describe("bytes that are not a payload", () => {
     expect(() => decodePayload(bytes, "history")).toThrow(/expected history to be a payload/);
   });
 
-  test("cause no error other than MalformedBytesError (SEED=44)", () => {
+  test("cause no error other than MalformedBytesError (SEED=44)", async () => {
     const noise = fc.oneof(
       fc.uint8Array({ maxLength: 60 }),
       fc.tuple(rich, fc.nat(), fc.nat({ max: 255 })).map(([value, at, byte]) => {
@@ -501,7 +501,7 @@ describe("bytes that are not a payload", () => {
         expect(error).toBeInstanceOf(MalformedBytesError);
       }
     });
-    fc.assert(property, { seed: 44, numRuns: cases(3000) });
+    await fc.assert(property, { seed: 44, numRuns: cases(3000) });
     expect(({} as { x?: unknown }).x).toBeUndefined();
   });
 });

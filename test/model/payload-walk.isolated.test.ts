@@ -220,7 +220,7 @@ const anything = valuesOf(
   ordinaryKey,
 );
 
-test("ordinary data takes the fast walk, which writes superjson's bytes and shares no object (SEED=46)", () => {
+test("ordinary data takes the fast walk, which writes superjson's bytes and shares no object (SEED=46)", async () => {
   const property = fc.property(ordinary, (value) => {
     expectSameOutcome(value);
     encodings = 0;
@@ -232,42 +232,45 @@ test("ordinary data takes the fast walk, which writes superjson's bytes and shar
     const [own, copies] = [new Set(objectsIn(value)), objectsIn(checked.value)];
     expect(new Set(copies.filter((copy) => !own.has(copy))).size).toBe(copies.length);
   });
-  fc.assert(property, { seed: 46, numRuns: cases(2000) });
+  await fc.assert(property, { seed: 46, numRuns: cases(2000) });
 });
 
-test("any other value is encoded or refused as without the fast walk (SEED=47)", () => {
+test("any other value is encoded or refused as without the fast walk (SEED=47)", async () => {
   for (const value of UNUSUAL)
     for (const whole of [value, [value], [1n, value]]) expectSameOutcome(whole);
-  fc.assert(
+  await fc.assert(
     fc.property(anything, (value) => expectSameOutcome(value)),
     { seed: 47, numRuns: cases(2000) },
   );
 });
 
-test("a rich value above the limit is refused with the same size (SEED=48)", () => {
+test("a rich value above the limit is refused with the same size (SEED=48)", async () => {
   const property = fc.property(ordinary, fc.nat(200), (value, limitBytes) =>
     expectSameOutcome([value, undefined], limitBytes),
   );
-  fc.assert(property, { seed: 48, numRuns: cases(1000) });
+  await fc.assert(property, { seed: 48, numRuns: cases(1000) });
   expectSameOutcome(Object.assign(new Row(), { list: [1, 2, 3] }), 7);
 });
 
-test.each([false, true])("registered types apply as without it, always: %s (SEED=49)", (always) => {
-  const is = (value: object): boolean =>
-    [Row, Date, Uint8Array].some((kind) => value instanceof kind);
-  valueTypes.set("Any", {
-    name: "Any",
-    is,
-    encode: () => 1n,
-    decode: (encoded) => ({ encoded }),
-    always,
-  });
-  onTestFinished(() => void valueTypes.delete("Any"));
-  fc.assert(
-    fc.property(anything, (value) => expectSameOutcome(value)),
-    { seed: 49, numRuns: cases(300) },
-  );
-});
+test.each([false, true])(
+  "registered types apply as without it, always: %s (SEED=49)",
+  async (always) => {
+    const is = (value: object): boolean =>
+      [Row, Date, Uint8Array].some((kind) => value instanceof kind);
+    valueTypes.set("Any", {
+      name: "Any",
+      is,
+      encode: () => 1n,
+      decode: (encoded) => ({ encoded }),
+      always,
+    });
+    onTestFinished(() => void valueTypes.delete("Any"));
+    await fc.assert(
+      fc.property(anything, (value) => expectSameOutcome(value)),
+      { seed: 49, numRuns: cases(300) },
+    );
+  },
+);
 
 test("the limit on nesting is the same for every kind of leaf", () => {
   const containers = [
@@ -295,7 +298,7 @@ test("dates of fake timers take the fast walk", () => {
   expect(writtenFast({ at: new Date() }, LIMIT_BYTES)?.text).toContain("00:00:00.005Z");
 });
 
-test("an earlier release reads the same value, or refuses a rich one below a key of prototypes (SEED=50)", () => {
+test("an earlier release reads the same value, or refuses a rich one below a key of prototypes (SEED=50)", async () => {
   const values = valuesOf(fc.constantFrom(1, undefined, new Date(0), LINK, PATTERN), ordinaryKey);
   const property = fc.property(values, (value) => {
     const payload = encodePayload(value, OPTIONS);
@@ -306,5 +309,5 @@ test("an earlier release reads the same value, or refuses a rich one below a key
       expect(() => decodedBy010(payload)).toThrow("not allowed");
     else expect(isDeepStrictEqual(decodedBy010(payload), decodeLeniently(payload, ""))).toBe(true);
   });
-  fc.assert(property, { seed: 50, numRuns: cases(500) });
+  await fc.assert(property, { seed: 50, numRuns: cases(500) });
 });

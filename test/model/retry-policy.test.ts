@@ -173,7 +173,7 @@ describe("retryDecision", () => {
     expect(() => new RetryAfter("soon" as never)).toThrow(InvalidArgumentError);
   });
 
-  test("jitter stays within its bounds and is determined by the seed (SEED=61)", () => {
+  test("jitter stays within its bounds and is determined by the seed (SEED=61)", async () => {
     const property = fc.property(
       fc.nat({ max: 9 }),
       fc.nat({ max: 5000 }),
@@ -196,7 +196,7 @@ describe("retryDecision", () => {
         expect(Number.isSafeInteger(pause("equal"))).toBe(true);
       },
     );
-    fc.assert(property, { seed: 61, numRuns: 500 });
+    await fc.assert(property, { seed: 61, numRuns: 500 });
   });
 
   test("an interval of 0 stays 0 after any amount of backoff", () => {

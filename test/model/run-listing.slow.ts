@@ -246,18 +246,18 @@ function runsOf(rows: readonly Row[]): Runs {
 }
 
 describe("a listing", () => {
-  test("returns every matching run once, newest first, in full pages (SEED=91)", () => {
+  test("returns every matching run once, newest first, in full pages (SEED=91)", async () => {
     const property = fc.property(fc.array(row, { maxLength: 40 }), query, (rows, requested) => {
       const runs = runsOf(rows);
       const { runs: listed, pages } = runs.all(requested);
       expect(listed).toEqual(naive(runs.rows, requested));
       expect(pages).toBe(Math.max(1, Math.ceil(listed.length / requested.limit)));
     });
-    fc.assert(property, { seed: 91, numRuns: 400 });
+    await fc.assert(property, { seed: 91, numRuns: 400 });
   });
 
-  test("omits and duplicates no run while runs end and start (SEED=92)", () => {
-    const changes = fc.infiniteStream(fc.tuple(fc.nat(), fc.boolean()));
+  test("omits and duplicates no run while runs end and start (SEED=92)", async () => {
+    const changes = fc.iterator(fc.tuple(fc.nat(), fc.boolean()), { minLength: Infinity });
     const input = [fc.array(row, { maxLength: 30 }), fc.integer({ min: 1, max: 4 })] as const;
     const property = fc.property(...input, changes, (rows, limit, stream) => {
       const runs = runsOf(rows);
@@ -280,7 +280,7 @@ describe("a listing", () => {
       const times = listed.map(({ startedAt }) => startedAt);
       expect(times).toEqual(times.toSorted((one, other) => other - one));
     });
-    fc.assert(property, { seed: 92, numRuns: 300 });
+    await fc.assert(property, { seed: 92, numRuns: 300 });
   });
 
   test("returns a run's current status, and omits a run that no longer matches the filter", () => {
@@ -413,7 +413,7 @@ test("a count by id prefix reads few more rows than there are matching runs", ()
     rowsMax: 1000,
     examinedMax: Infinity,
   });
-  for (let next = search.next(); next.done !== true; ) {
+  for (let next = search.next(); next.done !== true;) {
     const { status, limit } = next.value;
     const rows = status === null ? some.slice(0, limit) : places.slice(at, at + limit);
     if (status !== null) at += limit;
@@ -427,7 +427,7 @@ test("a count by id prefix reads few more rows than there are matching runs", ()
 const NOBODY = { find: () => undefined, attributesOf: () => [] };
 
 describe("a cursor", () => {
-  test("decodes to its position with its own filter, and is refused with any other (SEED=93)", () => {
+  test("decodes to its position with its own filter, and is refused with any other (SEED=93)", async () => {
     const text = fc.string({ unit: "grapheme", minLength: 1 });
     const property = fc.property(text, text, text, (place, filter, other) => {
       const cursor = encodeCursor(place, filter);
@@ -435,10 +435,10 @@ describe("a cursor", () => {
       expect(decodeCursor(cursor, filter)).toBe(place);
       if (other !== filter) expect(() => decodeCursor(cursor, other)).toThrow(InvalidArgumentError);
     });
-    fc.assert(property, { seed: 93, numRuns: 300 });
+    await fc.assert(property, { seed: 93, numRuns: 300 });
   });
 
-  test("that was forged or modified is refused (SEED=94)", () => {
+  test("that was forged or modified is refused (SEED=94)", async () => {
     const refused = (cursor: string): void => {
       expect(() => decodeCursor(cursor, "f"), cursor).toThrow(InvalidArgumentError);
     };
@@ -449,7 +449,7 @@ describe("a cursor", () => {
       const changed = good.slice(0, place) + character + good.slice(place + 1);
       if (changed !== good) refused(changed);
     });
-    fc.assert(property, { seed: 94, numRuns: 300 });
+    await fc.assert(property, { seed: 94, numRuns: 300 });
     expect(() => listRuns({ ...ALL, cursor: good }, NOBODY)).toThrow("cursor");
   });
 });

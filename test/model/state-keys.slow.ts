@@ -67,12 +67,12 @@ function isSame(one: RunName, other: RunName): boolean {
 }
 
 describe("orderedNumber", () => {
-  test("returns strings that sort like the numbers (SEED=31)", () => {
+  test("returns strings that sort like the numbers (SEED=31)", async () => {
     const property = fc.property(number, number, (one, other) => {
       const order = Math.sign(compare(orderedNumber(one), orderedNumber(other)));
       expect(order).toBe(Math.sign(one - other));
     });
-    fc.assert(property, { seed: 31, numRuns: cases(2000) });
+    await fc.assert(property, { seed: 31, numRuns: cases(2000) });
   });
 
   test.each([{ value: -1 }, { value: 0.5 }, { value: 2 ** 53 }, { value: Number.NaN }])(
@@ -84,7 +84,7 @@ describe("orderedNumber", () => {
 });
 
 describe("state keys", () => {
-  test("are different for different things (SEED=32)", () => {
+  test("are different for different things (SEED=32)", async () => {
     const key = fc.oneof(
       fc.tuple(workflowId).map(([id]) => ({ of: ["head", id], key: headKey(id) })),
       fc.tuple(runName).map(([run]) => ({ of: ["run", run], key: runKey(run) })),
@@ -104,10 +104,10 @@ describe("state keys", () => {
       const isEqual = JSON.stringify(one.of) === JSON.stringify(other.of);
       expect(one.key === other.key).toBe(isEqual);
     });
-    fc.assert(property, { seed: 32, numRuns: cases(3000) });
+    await fc.assert(property, { seed: 32, numRuns: cases(3000) });
   });
 
-  test("of a run lie in that run's ranges and in no others (SEED=33)", () => {
+  test("of a run lie in that run's ranges and in no others (SEED=33)", async () => {
     const property = fc.property(runName, runName, number, operation, (one, other, seq, key) => {
       const isSameRun = isSame(one, other);
       expect(isIn(historyKey(other, seq), historyOf(one))).toBe(isSameRun);
@@ -116,18 +116,18 @@ describe("state keys", () => {
       const request = requestKey(other.workflowId, Uint8Array.of(0, 15, 255));
       expect(isIn(request, requestsOf(one.workflowId))).toBe(one.workflowId === other.workflowId);
     });
-    fc.assert(property, { seed: 33, numRuns: cases(3000) });
+    await fc.assert(property, { seed: 33, numRuns: cases(3000) });
   });
 
-  test("bound a history by its seqs (SEED=34)", () => {
+  test("bound a history by its seqs (SEED=34)", async () => {
     const property = fc.property(runName, number, number, number, (run, seq, from, through) => {
       const expected = seq >= from && seq <= through;
       expect(isIn(historyKey(run, seq), historyOf(run, { from, through }))).toBe(expected);
     });
-    fc.assert(property, { seed: 34, numRuns: cases(2000) });
+    await fc.assert(property, { seed: 34, numRuns: cases(2000) });
   });
 
-  test("order timers by deadline, across runs (SEED=35)", () => {
+  test("order timers by deadline, across runs (SEED=35)", async () => {
     const timer = fc.tuple(runName, number, operation);
     const property = fc.property(timer, timer, number, (one, other, through) => {
       const [run, deadline, key] = one;
@@ -139,10 +139,10 @@ describe("state keys", () => {
       expect(isIn(first, timersThrough(through))).toBe(deadline <= through);
       expect(isIn(first, allTimers())).toBe(true);
     });
-    fc.assert(property, { seed: 35, numRuns: cases(2000) });
+    await fc.assert(property, { seed: 35, numRuns: cases(2000) });
   });
 
-  test("order runs of a status by their start (SEED=36)", () => {
+  test("order runs of a status by their start (SEED=36)", async () => {
     const property = fc.property(runName, runName, number, number, (one, other, at, later) => {
       const first = statusKey(one, { status: "running", startedAt: at });
       const second = statusKey(other, { status: "running", startedAt: later });
@@ -150,10 +150,10 @@ describe("state keys", () => {
       expect(isIn(first, runsWithStatus("running"))).toBe(true);
       expect(isIn(first, runsWithStatus("failed"))).toBe(false);
     });
-    fc.assert(property, { seed: 36, numRuns: cases(1000) });
+    await fc.assert(property, { seed: 36, numRuns: cases(1000) });
   });
 
-  test("can be read back (SEED=37)", () => {
+  test("can be read back (SEED=37)", async () => {
     const property = fc.property(runName, number, operation, (run, value, key) => {
       expect(parseStatusKey(statusKey(run, { status: "timedOut", startedAt: value }))).toEqual({
         ...run,
@@ -167,10 +167,10 @@ describe("state keys", () => {
       expect(parseOperationStateKey(operationStateKey(run, key))).toEqual({ ...run, key });
       expect(parseHistoryKey(historyKey(run, value))).toEqual({ ...run, seq: value });
     });
-    fc.assert(property, { seed: 37, numRuns: cases(1000) });
+    await fc.assert(property, { seed: 37, numRuns: cases(1000) });
   });
 
-  test("order ended runs and requests by their times (SEED=38)", () => {
+  test("order ended runs and requests by their times (SEED=38)", async () => {
     const requestId = fc.uint8Array({ minLength: 16, maxLength: 16 });
     const property = fc.property(runName, number, number, requestId, (run, at, before, id) => {
       const request = { workflowId: run.workflowId, requestId: id };
@@ -187,10 +187,10 @@ describe("state keys", () => {
       const parsed = parseRequestTimeKey(requestTimeKey(at, request));
       expect(parsed).toEqual({ ...request, machineTime: at });
     });
-    fc.assert(property, { seed: 38, numRuns: cases(1000) });
+    await fc.assert(property, { seed: 38, numRuns: cases(1000) });
   });
 
-  test("of a status are selected by a range of start times, below a position that is independent of the status (SEED=39)", () => {
+  test("of a status are selected by a range of start times, below a position that is independent of the status (SEED=39)", async () => {
     const bound = fc.option(number);
     const input = [runName, number, bound, bound, fc.option(fc.tuple(runName, number))] as const;
     const property = fc.property(...input, (run, startedAt, from, before, place) => {
@@ -206,7 +206,7 @@ describe("state keys", () => {
       const inSpan = startedAt >= (from ?? 0) && startedAt < (before ?? Number.POSITIVE_INFINITY);
       expect(isIn(key, range)).toBe(inSpan && isBelow);
     });
-    fc.assert(property, { seed: 39, numRuns: cases(2000) });
+    await fc.assert(property, { seed: 39, numRuns: cases(2000) });
   });
 
   test.each([

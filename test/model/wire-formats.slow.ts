@@ -64,16 +64,16 @@ const START = {
 };
 
 describe("commands", () => {
-  test("are read back from their bytes, from a Buffer and from an array (SEED=71)", () => {
+  test("are read back from their bytes, from a Buffer and from an array (SEED=71)", async () => {
     const property = fc.property(command, (input) => {
       const encoded = encodeCommand(input);
       expect(decodeCommand(plainBytes(encoded), at)).toEqual(input);
       expect(encodeCommand(decodeCommand(Buffer.from(encoded), at))).toEqual(encoded);
     });
-    fc.assert(property, { seed: 71, numRuns: cases(2000) });
+    await fc.assert(property, { seed: 71, numRuns: cases(2000) });
   });
 
-  test("of checkpoints are encoded as the generated code encodes them (SEED=70)", () => {
+  test("of checkpoints are encoded as the generated code encodes them (SEED=70)", async () => {
     const name = fc.string({ unit: "binary", minLength: 1, maxLength: 300 });
     const payload = fc.oneof(fc.uint8Array({ minLength: 1, maxLength: 200 }), largePayload);
     const took = fc.option(fc.integer({ min: 1, max: 2 ** 40 }), { nil: undefined });
@@ -84,10 +84,10 @@ describe("commands", () => {
       const wire = { checkpoint: { ...input, value, tookMs: tookMs ?? null } };
       expect(Buffer.compare(encoded, raftwork.Command.encode(wire).finish())).toBe(0);
     });
-    fc.assert(property, { seed: 70, numRuns: cases(500) });
+    await fc.assert(property, { seed: 70, numRuns: cases(500) });
   });
 
-  test("are decoded inside a record as they are alone, whatever follows them (SEED=77)", () => {
+  test("are decoded inside a record as they are alone, whatever follows them (SEED=77)", async () => {
     const outcome = (decode: () => Command): unknown => {
       try {
         return decode();
@@ -102,10 +102,10 @@ describe("commands", () => {
         outcome(() => decodeCommand(plainBytes(bytes), at)),
       );
     });
-    fc.assert(property, { seed: 77, numRuns: cases(1000) });
+    await fc.assert(property, { seed: 77, numRuns: cases(1000) });
   });
 
-  test("that are malformed are refused with one of two errors (SEED=72)", () => {
+  test("that are malformed are refused with one of two errors (SEED=72)", async () => {
     const property = fc.property(mangled(command.map(encodeCommand)), (bytes) => {
       try {
         decodeCommand(bytes, at);
@@ -115,10 +115,10 @@ describe("commands", () => {
         expect(isTyped, String(error)).toBe(true);
       }
     });
-    fc.assert(property, { seed: 72, numRuns: cases(5000) });
+    await fc.assert(property, { seed: 72, numRuns: cases(5000) });
   });
 
-  test("are decoded despite fields that a newer version has added (SEED=79)", () => {
+  test("are decoded despite fields that a newer version has added (SEED=79)", async () => {
     const property = fc.property(command, fc.boolean(), (input, isFirst) => {
       const added = raftwork.Command.encode({})
         .string((99 << 3) | 2, "new")
@@ -127,7 +127,7 @@ describe("commands", () => {
       const both = Buffer.concat(isFirst ? [added, own] : [own, added]);
       expect(decodeCommand(plainBytes(both), at)).toEqual(input);
     });
-    fc.assert(property, { seed: 79, numRuns: cases(500) });
+    await fc.assert(property, { seed: 79, numRuns: cases(500) });
   });
 
   test("end at their declared length: the following bytes are not read as part of them", () => {
@@ -311,7 +311,7 @@ describe("commands", () => {
 describe("batches", () => {
   const batch = fc.tuple(anyNumber, fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 6 }));
 
-  test("are encoded as the generated code encodes them, and are read back (SEED=73)", () => {
+  test("are encoded as the generated code encodes them, and are read back (SEED=73)", async () => {
     const property = fc.property(batch, ([machineTime, commands]) => {
       const encoded = encodeBatch(machineTime, commands);
       const generated = raftwork.Batch.encode({ machineTime, commands }).finish();
@@ -328,10 +328,10 @@ describe("batches", () => {
       );
       expect(encoded.length).toBeLessThanOrEqual(BATCH_OVERHEAD_BYTES + content);
     });
-    fc.assert(property, { seed: 73, numRuns: cases(1000) });
+    await fc.assert(property, { seed: 73, numRuns: cases(1000) });
   });
 
-  test("that are malformed are refused, as by the generated code (SEED=74)", () => {
+  test("that are malformed are refused, as by the generated code (SEED=74)", async () => {
     const valid = batch.map(([machineTime, commands]) => encodeBatch(machineTime, commands));
     const property = fc.property(mangled(valid), (bytes) => {
       try {
@@ -343,7 +343,7 @@ describe("batches", () => {
         expect(error, String(error)).toBeInstanceOf(MalformedBytesError);
       }
     });
-    fc.assert(property, { seed: 74, numRuns: cases(3000) });
+    await fc.assert(property, { seed: 74, numRuns: cases(3000) });
   });
 });
 
@@ -440,7 +440,7 @@ describe("records", () => {
     historyBytes: anyNumber,
   });
 
-  test("are read back (SEED=75)", () => {
+  test("are read back (SEED=75)", async () => {
     const property = fc.property(run, operation, request, history, (one, two, three, four) => {
       expect(records.decodeRunRecord(plainBytes(records.encodeRunRecord(one)))).toEqual(one);
       const encoded = plainBytes(records.encodeOperationRecord(two));
@@ -452,10 +452,10 @@ describe("records", () => {
       const machine = { machineTime: four.machineTime, endedRuns: four.historyBytes };
       expect(records.decodeMachineRecord(records.encodeMachineRecord(machine))).toEqual(machine);
     });
-    fc.assert(property, { seed: 75, numRuns: cases(1000) });
+    await fc.assert(property, { seed: 75, numRuns: cases(1000) });
   });
 
-  test("of history are encoded as the generated code encodes them (SEED=76)", () => {
+  test("of history are encoded as the generated code encodes them (SEED=76)", async () => {
     const property = fc.property(history, (record) => {
       const encoded = records.encodeHistoryRecord(record);
       const generated = raftwork.HistoryRecord.encode(record).finish();
@@ -468,19 +468,19 @@ describe("records", () => {
       expect(found).toEqual([machineTime, [...command], historyBytes]);
       expect(records.commandOf(encoded, command.length)).toEqual(command);
     });
-    fc.assert(property, { seed: 76, numRuns: cases(500) });
+    await fc.assert(property, { seed: 76, numRuns: cases(500) });
   });
 
-  test("of history decode to their event (SEED=77)", () => {
+  test("of history decode to their event (SEED=77)", async () => {
     const property = fc.property(command, anyNumber, anyNumber, (input: Command, time, seq) => {
       const record = { machineTime: time, command: encodeCommand(input), historyBytes: 7 };
       const event = records.decodeRunEvent(seq, records.encodeHistoryRecord(record), at);
       expect(event).toEqual({ seq, machineTime: time, historyBytes: 7, command: input });
     });
-    fc.assert(property, { seed: 77, numRuns: cases(500) });
+    await fc.assert(property, { seed: 77, numRuns: cases(500) });
   });
 
-  test("of whole histories decode to all events, or to the last one alone (SEED=79)", () => {
+  test("of whole histories decode to all events, or to the last one alone (SEED=79)", async () => {
     const events = fc.array(fc.tuple(command, anyNumber), { minLength: 1, maxLength: 70 });
     const property = fc.property(events, fc.nat({ max: 1000 }), (input, before) => {
       const rows = input.map(([one, machineTime], historyBytes) =>
@@ -496,7 +496,7 @@ describe("records", () => {
       expect(records.decodeRunEvents(lastSeq, packed, at)).toEqual(expected);
       expect(records.decodeLastEvent(lastSeq, packed, at)).toEqual(expected.at(-1));
     });
-    fc.assert(property, { seed: 79, numRuns: cases(300) });
+    await fc.assert(property, { seed: 79, numRuns: cases(300) });
   });
 
   test("of one event are a history of that event", () => {
@@ -531,7 +531,7 @@ describe("records", () => {
   ];
   test.each(all)(
     "that are malformed are refused with one error: %s (SEED=78)",
-    (_, valid, decode) => {
+    async (_, valid, decode) => {
       const property = fc.property(mangled(valid), (bytes) => {
         try {
           decode(bytes);
@@ -539,7 +539,7 @@ describe("records", () => {
           expect(error, String(error)).toBeInstanceOf(MalformedBytesError);
         }
       });
-      fc.assert(property, { seed: 78, numRuns: cases(1500) });
+      await fc.assert(property, { seed: 78, numRuns: cases(1500) });
     },
   );
 });

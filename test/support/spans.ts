@@ -1,12 +1,14 @@
 /** An OpenTelemetry SDK for one test, which records spans in memory. */
 import { context, propagation, trace } from "@opentelemetry/api";
+import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
+import { W3CTraceContextPropagator } from "@opentelemetry/core";
 import {
   InMemorySpanExporter,
-  type NodeTracerConfig,
-  NodeTracerProvider,
   type ReadableSpan,
   SimpleSpanProcessor,
-} from "@opentelemetry/sdk-trace-node";
+  TracerProvider,
+  type TracerProviderOptions,
+} from "@opentelemetry/sdk-trace";
 import { onTestFinished } from "vitest";
 
 /** Removes the SDK, also its version, because test files share a process. */
@@ -21,10 +23,12 @@ export function unregisterSdk(): void {
  * Registers an SDK until the test ends. Returns a function that lists the ended spans, in the order
  * of their ends.
  */
-export function registerSdk(config: NodeTracerConfig = {}): () => ReadableSpan[] {
+export function registerSdk(config: TracerProviderOptions = {}): () => ReadableSpan[] {
   const exporter = new InMemorySpanExporter();
-  const spanProcessors = [new SimpleSpanProcessor(exporter), ...(config.spanProcessors ?? [])];
-  new NodeTracerProvider({ ...config, spanProcessors }).register();
+  const spanProcessors = [new SimpleSpanProcessor({ exporter }), ...(config.spanProcessors ?? [])];
+  trace.setGlobalTracerProvider(new TracerProvider({ ...config, spanProcessors }));
+  context.setGlobalContextManager(new AsyncLocalStorageContextManager());
+  propagation.setGlobalPropagator(new W3CTraceContextPropagator());
   onTestFinished(unregisterSdk);
   return () => exporter.getFinishedSpans();
 }

@@ -1,6 +1,6 @@
 // Goal: no process warning goes unnoticed. Method: real warnings, with stderr captured.
 import { spawnSync } from "node:child_process";
-import { symlinkSync, writeFileSync } from "node:fs";
+import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
@@ -45,9 +45,15 @@ test("a test fails for a warning that it does not expect, and without one that i
     test("missing", () => expectWarning(/on purpose/));
     test("optional", () => expectWarning(/on purpose/, { isOptional: true }));`,
   );
-  const args = ["node_modules/vitest/vitest.mjs", "run", "--reporter=json"];
-  const { stdout } = spawnSync(process.execPath, args, { cwd: project, encoding: "utf8" });
-  expect(JSON.parse(stdout).testResults[0].assertionResults).toMatchObject([
+  const args = [
+    "node_modules/vitest/vitest.mjs",
+    "run",
+    "--reporter=json",
+    "--outputFile=report.json",
+  ];
+  spawnSync(process.execPath, args, { cwd: project });
+  const report = JSON.parse(readFileSync(join(project, "report.json"), "utf8"));
+  expect(report.testResults[0].assertionResults).toMatchObject([
     { title: "unexpected", status: "failed" },
     { title: "missing", status: "failed" },
     { title: "optional", status: "passed" },

@@ -48,12 +48,12 @@ test.each([
   expect(parseJson(text)).toMatchObject({ type: "syntax", found });
 });
 
-test(`an error after valid JSON is found exactly there (SEED=${seed})`, () => {
+test(`an error after valid JSON is found exactly there (SEED=${seed})`, async () => {
   const property = fc.property(fc.json({ stringUnit: "binary" }), (text) => {
     const found = `an unexpected # at line 1, column ${text.length + 2}`;
     expect(parseJson(`[${text}#]`)).toMatchObject({ found });
   });
-  fc.assert(property, { seed });
+  await fc.assert(property, { seed });
 });
 
 test.each([

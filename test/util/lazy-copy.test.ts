@@ -49,21 +49,24 @@ function resultOf(root, { name, path, key }) {
   }
 }
 
-test.each([false, true])(`behaves like an ordinary copy (frozen: %s, SEED=${SEED})`, (isFrozen) => {
-  const key = fc.constantFrom(...KEYS);
-  const name = fc.constantFrom(...Object.keys(OPERATIONS));
-  const path = fc.array(fc.constantFrom("0", "1", "a"), { maxLength: 3 });
-  const property = fc.property(fc.array(fc.record({ name, path, key })), (operations) => {
-    const source = JSON.parse(TEXT);
-    const copy = lazy(source, isFrozen);
-    const model = JSON.parse(TEXT, (_key, value) => (isFrozen ? Object.freeze(value) : value));
-    for (const operation of operations)
-      expect(resultOf(copy, operation)).toBe(resultOf(model, operation));
-    expect(isDeepStrictEqual(copy, model)).toBe(true);
-    expect(JSON.stringify(source)).toBe(TEXT);
-  });
-  fc.assert(property, { seed: SEED, numRuns: cases(2000) });
-});
+test.each([false, true])(
+  `behaves like an ordinary copy (frozen: %s, SEED=${SEED})`,
+  async (isFrozen) => {
+    const key = fc.constantFrom(...KEYS);
+    const name = fc.constantFrom(...Object.keys(OPERATIONS));
+    const path = fc.array(fc.constantFrom("0", "1", "a"), { maxLength: 3 });
+    const property = fc.property(fc.array(fc.record({ name, path, key })), (operations) => {
+      const source = JSON.parse(TEXT);
+      const copy = lazy(source, isFrozen);
+      const model = JSON.parse(TEXT, (_key, value) => (isFrozen ? Object.freeze(value) : value));
+      for (const operation of operations)
+        expect(resultOf(copy, operation)).toBe(resultOf(model, operation));
+      expect(isDeepStrictEqual(copy, model)).toBe(true);
+      expect(JSON.stringify(source)).toBe(TEXT);
+    });
+    await fc.assert(property, { seed: SEED, numRuns: cases(2000) });
+  },
+);
 
 function posted(value, transfer = []) {
   const { port1, port2 } = new MessageChannel();

@@ -75,20 +75,23 @@ function outcome(decode: () => object): string {
   }
 }
 
-test("every message has the bytes that protobufjs writes (SEED=91)", () => {
+test("every message has the bytes that protobufjs writes (SEED=91)", async () => {
   expect(TYPES.length).toBeGreaterThan(100);
   for (const type of TYPES) {
-    for (const wire of fc.sample(messages(type), { seed: 91, numRuns: cases(20) })) {
+    for (const wire of await fc.sample(messages(type), { seed: 91, numRuns: cases(20) })) {
       expectSameBytes(type, wire);
     }
   }
 });
 
-test("whole, changed and cut messages are decoded or refused as by protobufjs (SEED=92)", () => {
+test("whole, changed and cut messages are decoded or refused as by protobufjs (SEED=92)", async () => {
   const damage = fc.tuple(fc.nat(), fc.constantFrom(0, 1, 0x7f, 0x80, 0xff), fc.nat({ max: 255 }));
   let refused = 0;
   for (const type of TYPES) {
-    const samples = fc.sample(fc.tuple(messages(type), damage), { seed: 92, numRuns: cases(10) });
+    const samples = await fc.sample(fc.tuple(messages(type), damage), {
+      seed: 92,
+      numRuns: cases(10),
+    });
     for (const [wire, [position, edge, byte]] of samples) {
       const whole = new Uint8Array(type.encode(wire).finish());
       if (whole.length === 0) continue;

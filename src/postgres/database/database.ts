@@ -216,7 +216,8 @@ class PooledDatabase implements Database {
       return;
     try {
       const connection = this.#newConnection();
-      const listener = (this.#listener = { connection, isReady: false as boolean });
+      const listener = { connection, isReady: false };
+      this.#listener = listener;
       await connection.open();
       this.cannotListen = !(await this.#getsNotifications(connection));
       if (!this.cannotListen) {

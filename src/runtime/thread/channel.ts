@@ -3,7 +3,7 @@
  * request-response calls. Messages are copied. Errors keep their type, in the same way as errors
  * stored in the log. A ValidationError would lose its class there, and long lists of issues.
  */
-import type { TransferListItem } from "node:worker_threads";
+import type { Transferable } from "node:worker_threads";
 import { ValidationError } from "../../errors/index.ts";
 import type { Failure } from "../../model/commands/command.ts";
 import { errorOf, failureOf } from "../../model/failures/failure.ts";
@@ -33,7 +33,7 @@ export type CallHandlers<P extends Protocol> = {
 
 /** The underlying port: a worker, a worker's parent port, or a message port. */
 export interface ChannelPort {
-  postMessage(message: unknown, transfer?: readonly TransferListItem[]): void;
+  postMessage(message: unknown, transfer?: readonly Transferable[]): void;
   on(event: "message", listener: (message: unknown) => void): unknown;
 }
 
@@ -51,7 +51,7 @@ interface PendingCall {
 }
 
 /** Empty transfer list. */
-const NO_TRANSFER: readonly TransferListItem[] = [];
+const NO_TRANSFER: readonly Transferable[] = [];
 
 /**
  * One end of the channel. `Out` is the protocol that the other end accepts, `In` the one that this
@@ -84,7 +84,7 @@ export class ThreadChannel<Out extends Protocol, In extends Protocol> {
   post<N extends keyof Out["posts"] & string>(
     name: N,
     body: Out["posts"][N],
-    transfer?: readonly TransferListItem[],
+    transfer?: readonly Transferable[],
   ): void {
     if (this.#ended !== null) return;
     const packet: Packet = { type: "post", name, body };

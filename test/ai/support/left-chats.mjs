@@ -63,7 +63,8 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
       onCall = resolve;
     });
     const chat = build.getChat(runtime, "chat", { store, input: { chatId } });
-    state.responses[chatId] = await Promise.race([called, (await chat.send({ messages })).text()]);
+    const response = await chat.send({ messages });
+    state.responses[chatId] = await Promise.race([called, response.text()]);
     if (!chatId.includes("forked")) continue;
     const { runs } = await runtime.listRuns({ attributes: { chatId } });
     await (await runtime.getRun(runs[0].workflowId).fork()).waitForCompletion().catch(() => {});

@@ -17,7 +17,7 @@ function compare(one: string, other: string): number {
   return Buffer.compare(Buffer.from(one), Buffer.from(other));
 }
 
-test("the newest running runs of a time span match those on disk (SEED=98)", () => {
+test("the newest running runs of a time span match those on disk (SEED=98)", async () => {
   const property = fc.property(
     fc.array(started, { maxLength: 30 }),
     fc.record({ startedFrom: time, startedBefore: time, below: fc.option(started) }),
@@ -40,5 +40,5 @@ test("the newest running runs of a time span match those on disk (SEED=98)", () 
       expect(runningRows({ ...machine, activeRunCount: 1e6 }, scan)).toBeNull();
     },
   );
-  fc.assert(property, { seed: 98, numRuns: 1000 });
+  await fc.assert(property, { seed: 98, numRuns: 1000 });
 });

@@ -159,65 +159,69 @@ describe("delivery", () => {
       { minLength: 1, maxLength: 3 },
     );
     await fc.assert(
-      fc.asyncProperty(program, fc.infiniteStream(fc.nat({ max: 3 })), async (stages, roll) => {
-        const traces: string[][] = [];
-        const workflow = defineWorkflow({ name: "random", version: 1 }, async (ctx) => {
-          const trace: string[] = [];
-          traces.push(trace);
-          const counter = await ctx.replicatedVar("counter", 0);
-          for (const [stage, { branches, join }] of stages.entries()) {
-            const running = branches.map(async (ops, branch) => {
-              for (const [at, op] of ops.entries()) {
-                const label = `${stage}.${branch}.${at}.${op}`;
-                if (op === "var") trace.push(`${label}=${await counter.update((n) => n + 1)}`);
-                else if (op === "step") trace.push(`${label}=${await ctx.step("s", () => at)}`);
-                else {
-                  const failing = ctx.step(
-                    "f",
-                    () => {
-                      throw new Error("no");
-                    },
-                    { retry: { maximumAttempts: 1 } },
-                  );
-                  trace.push(`${label}=${await failing.catch((error: Error) => error.name)}`);
+      fc.property(
+        program,
+        fc.iterator(fc.nat({ max: 3 }), { minLength: Infinity }),
+        async (stages, roll) => {
+          const traces: string[][] = [];
+          const workflow = defineWorkflow({ name: "random", version: 1 }, async (ctx) => {
+            const trace: string[] = [];
+            traces.push(trace);
+            const counter = await ctx.replicatedVar("counter", 0);
+            for (const [stage, { branches, join }] of stages.entries()) {
+              const running = branches.map(async (ops, branch) => {
+                for (const [at, op] of ops.entries()) {
+                  const label = `${stage}.${branch}.${at}.${op}`;
+                  if (op === "var") trace.push(`${label}=${await counter.update((n) => n + 1)}`);
+                  else if (op === "step") trace.push(`${label}=${await ctx.step("s", () => at)}`);
+                  else {
+                    const failing = ctx.step(
+                      "f",
+                      () => {
+                        throw new Error("no");
+                      },
+                      { retry: { maximumAttempts: 1 } },
+                    );
+                    trace.push(`${label}=${await failing.catch((error: Error) => error.name)}`);
+                  }
                 }
-              }
-              return branch;
-            });
-            if (join === "race") trace.push(`race ${await Promise.race(running)}`);
-            else if (join === "all") trace.push(`all ${(await Promise.all(running)).join()}`);
-            else trace.push(`settled ${(await Promise.allSettled(running)).length}`);
+                return branch;
+              });
+              if (join === "race") trace.push(`race ${await Promise.race(running)}`);
+              else if (join === "all") trace.push(`all ${(await Promise.all(running)).join()}`);
+              else trace.push(`settled ${(await Promise.allSettled(running)).length}`);
+            }
+            return { counter: counter.value, length: trace.length };
+          });
+          const node = await Harness.open({ workflows: [workflow], manual: true });
+          const starting = node.start(workflow, undefined, { workflowId: "w" });
+          let isStarted = false;
+          void starting.then(() => {
+            isStarted = true;
+          });
+          for (let round = 0; round < 200; round += 1) {
+            await node.advance(1);
+            // Some proposals commit now, in a different order; the rest later.
+            const keep = roll.next().value ?? 0;
+            if (keep === 3) node.log.proposed.reverse();
+            node.log.commit((_proposal, at) => !isStarted || keep === 0 || at % 2 === keep % 2);
+            if (node.events.includes("completed w")) break;
           }
-          return { counter: counter.value, length: trace.length };
-        });
-        const node = await Harness.open({ workflows: [workflow], manual: true });
-        const starting = node.start(workflow, undefined, { workflowId: "w" });
-        let isStarted = false;
-        void starting.then(() => {
-          isStarted = true;
-        });
-        for (let round = 0; round < 200; round += 1) {
-          await node.advance(1);
-          // Some proposals commit now, in a different order; the rest later.
-          const keep = roll.next().value ?? 0;
-          if (keep === 3) node.log.proposed.reverse();
-          node.log.commit((_proposal, at) => !isStarted || keep === 0 || at % 2 === keep % 2);
-          if (node.events.includes("completed w")) break;
-        }
-        const result = await node.wait(node.get(workflow, "w").waitForCompletion());
-        const follower = await Harness.open({ workflows: [workflow], lead: false });
-        // All but the end, so that the function runs to its own end there.
-        for (const { bytes } of node.disk.entries.slice(0, -1)) follower.log.append(bytes, null);
-        await follower.advance(50);
-        expect(traces).toHaveLength(2);
-        // Branches that lost a race may continue after the return, but not on a node whose run has
-        // ended.
-        const [ours = [], theirs = []] = traces;
-        expect(ours.length).toBeGreaterThanOrEqual(result.length);
-        expect(theirs.slice(0, result.length)).toEqual(ours.slice(0, result.length));
-        expect([...node.blocked, ...follower.blocked]).toEqual([]);
-        expect([...node.fatal, ...follower.fatal]).toEqual([]);
-      }),
+          const result = await node.wait(node.get(workflow, "w").waitForCompletion());
+          const follower = await Harness.open({ workflows: [workflow], lead: false });
+          // All but the end, so that the function runs to its own end there.
+          for (const { bytes } of node.disk.entries.slice(0, -1)) follower.log.append(bytes, null);
+          await follower.advance(50);
+          expect(traces).toHaveLength(2);
+          // Branches that lost a race may continue after the return, but not on a node whose run has
+          // ended.
+          const [ours = [], theirs = []] = traces;
+          expect(ours.length).toBeGreaterThanOrEqual(result.length);
+          expect(theirs.slice(0, result.length)).toEqual(ours.slice(0, result.length));
+          expect([...node.blocked, ...follower.blocked]).toEqual([]);
+          expect([...node.fatal, ...follower.fatal]).toEqual([]);
+        },
+      ),
       { numRuns: cases(150), seed: 20_261_121 },
     );
   });

@@ -51,7 +51,7 @@ function decoded({ decode }: Target, bytes: Uint8Array): [unknown] | null {
 describe.each(fuzzSeeds())("bytes (SEED=%d)", (seed) => {
   test.each(targets)(
     "$name: any input is decoded or refused with one type of error",
-    (target) => {
+    async (target) => {
       const property = fc.property(hostile(target.valid), (bytes) => {
         const copy = bytes.slice();
         decoded(target, bytes);
@@ -60,17 +60,17 @@ describe.each(fuzzSeeds())("bytes (SEED=%d)", (seed) => {
         expect(Reflect.get({}, "polluted")).toBeUndefined();
         expect(Reflect.get(() => {}, "polluted")).toBeUndefined();
       });
-      fc.assert(property, fuzzing(seed, INPUTS));
+      await fc.assert(property, fuzzing(seed, INPUTS));
     },
     FUZZ_TEST_MS,
   );
 
-  test.each(targets)("$name: valid input is decoded", (target) => {
+  test.each(targets)("$name: valid input is decoded", async (target) => {
     const property = fc.property(target.valid, (bytes) => {
       // Of hostile JSON nothing is promised.
       if (target.name !== "payload of hostile JSON") expect(decoded(target, bytes)).not.toBeNull();
     });
-    fc.assert(property, fuzzing(seed, 100));
+    await fc.assert(property, fuzzing(seed, 100));
   });
 });
 

@@ -51,7 +51,7 @@ describe.each(fuzzSeeds())("calls (SEED=%d)", (seed) => {
       await using runtime = await TestRuntime.open({ workflows: [echo, waiting, bystander], seed });
       const patient = await runtime.startWorkflow(bystander, undefined, { workflowId: "patient" });
       let count = 0;
-      const property = fc.asyncProperty(oddCall, async (call) => {
+      const property = fc.property(oddCall, async (call) => {
         count += 1;
         const target = await runtime.startWorkflow(waiting, undefined, {
           workflowId: `w-${count}`,
@@ -90,7 +90,7 @@ describe.each(fuzzSeeds())("calls (SEED=%d)", (seed) => {
       const patient = await runtime.startWorkflow(bystander, undefined, { workflowId: "patient" });
       let count = 0;
       const inputs = fc.array(oddContextCall, { minLength: 1, maxLength: 3 });
-      const property = fc.asyncProperty(inputs, async (input) => {
+      const property = fc.property(inputs, async (input) => {
         count += 1;
         [calls, thrown] = [input, undefined];
         const workflowId = `inside-${count}`;
@@ -125,7 +125,7 @@ describe.each(fuzzSeeds())("calls (SEED=%d)", (seed) => {
         ),
       );
       let count = 0;
-      const property = fc.asyncProperty(
+      const property = fc.property(
         fc.constantFrom(...nodes),
         calls,
         async (nodeId, [call, ...args]) => {

@@ -19,8 +19,7 @@ export function fuzzing<T>(seed: number, inputs: number, timeFactor = 1): fc.Par
   return {
     seed,
     numRuns: 100 * inputs,
-    interruptAfterTimeLimit: TIME_MS * timeFactor,
-    markInterruptAsFailure: false,
+    plugins: [fc.interruptAfterTimeLimit(TIME_MS * timeFactor)],
   };
 }
 

@@ -146,11 +146,11 @@ describe.each(fuzzSeeds())("calls between nodes (SEED=%d)", (seed) => {
       let requested = 0;
       // However few inputs there is time for, each method is asked something that is right.
       for (const [method, valid] of RIGHT) {
-        for (const payload of fc.sample(valid, { seed, numRuns: 10 })) {
+        for (const payload of await fc.sample(valid, { seed, numRuns: 10 })) {
           answered.add(await ask(cluster, stranger, ["n1", [method, payload]]));
         }
       }
-      const property = fc.asyncProperty(
+      const property = fc.property(
         fc.array(fc.tuple(fc.constantFrom(...NODES), questions), { minLength: 1, maxLength: 5 }),
         async (all) => {
           const answers = await Promise.all(all.map((one) => ask(cluster, stranger, one)));

@@ -98,26 +98,26 @@ function checked(input: unknown): ReturnType<typeof checkOptions> | null {
 describe.each(fuzzSeeds())("options (SEED=%d)", (seed) => {
   test(
     "any options are accepted, or refused with the name of the invalid field",
-    () => {
+    async () => {
       const property = fc.property(oddOptions(KNOWN), (input) => {
         const options = checked(input);
         expectNoPollution();
         if (options !== null) expectFit(options);
       });
-      fc.assert(property, fuzzing(seed, INPUTS));
+      await fc.assert(property, fuzzing(seed, INPUTS));
     },
     FUZZ_TEST_MS,
   );
 
   test.each(Object.keys(KNOWN))(
     "%s alone: any value is accepted or refused",
-    (key) => {
+    async (key) => {
       const beside = { dataDir: "data", nodeId: "n1", listen: { port: 0 } };
       const property = fc.property(odd, (value) => {
         const options = checked({ ...beside, [key]: value });
         if (options !== null) expectFit(options);
       });
-      fc.assert(property, fuzzing(seed, 100));
+      await fc.assert(property, fuzzing(seed, 100));
     },
     FUZZ_TEST_MS,
   );

@@ -97,7 +97,7 @@ describe.each(fuzzSeeds())("rows (SEED=%d)", (seed) => {
         ...rows.map(([key, value]) => fc.tuple(fc.constant(key), hostile(fc.constant(value)))),
       );
       let refused = 0;
-      const property = fc.asyncProperty(changes, async (change) => {
+      const property = fc.property(changes, async (change) => {
         const disk = await makeDisk();
         const changing = await disk.open();
         await write(changing, change);
@@ -137,10 +137,7 @@ describe.each(fuzzSeeds())("rows (SEED=%d)", (seed) => {
         }
       };
       for (const known of [written, written.subarray(0, 8)]) await check(known);
-      await fc.assert(
-        fc.asyncProperty(hostile(fc.constant(written)), check),
-        fuzzing(seed, INPUTS),
-      );
+      await fc.assert(fc.property(hostile(fc.constant(written)), check), fuzzing(seed, INPUTS));
       expect([...ends]).toEqual(expect.arrayContaining(["opened", "refused"]));
     },
     FUZZ_TEST_MS,
@@ -167,7 +164,7 @@ describe.each(fuzzSeeds())("rows (SEED=%d)", (seed) => {
       if (found === undefined) throw new Error("no row of the members");
       await check(found);
       await check([found[0], Uint8Array.of(0)]);
-      await fc.assert(fc.asyncProperty(changes, check), fuzzing(seed, 80, 4));
+      await fc.assert(fc.property(changes, check), fuzzing(seed, 80, 4));
       expect([...ends]).toEqual(expect.arrayContaining(["open", "refused"]));
     },
     FUZZ_TEST_MS,

@@ -6,7 +6,7 @@
  * relies on that.
  */
 import * as fc from "fast-check";
-import { list, maybe, part, sometimes, weighted } from "./grammar.ts";
+import { list, maybe, part, randomOf, sometimes, weighted } from "./grammar.ts";
 
 /**
  * A signal or an update with an id of its own. Its handler notes it, may sleep, and books it in a
@@ -141,7 +141,7 @@ function drawEntity(): fc.Arbitrary<Entity> {
   });
 }
 
-const drawn = fc.noBias(drawEntity());
+const drawn = drawEntity();
 
 /**
  * Makes some functions return first of all, while messages wait for the handler of a scope. Random
@@ -157,8 +157,7 @@ function withBacklog(entity: Entity): Entity {
 
 /** The entity of a seed. */
 export function entityOf(seed: number): Entity {
-  // Neighbouring seeds would begin with similar numbers.
-  const [entity] = fc.sample(drawn, { seed: Math.imul(seed, 0x9e3779b1), numRuns: 1 });
+  const entity = drawn.generate(randomOf(seed), undefined).value;
   // Drops the options that were not drawn.
-  return JSON.parse(JSON.stringify(withBacklog(entity as Entity))) as Entity;
+  return JSON.parse(JSON.stringify(withBacklog(entity))) as Entity;
 }

@@ -3,6 +3,7 @@
  * steps are in flight, and batches that are repaired.
  */
 import * as fc from "fast-check";
+import { xorshift128plus } from "pure-rand/generator/xorshift128plus";
 import {
   type Action,
   type Block,
@@ -438,41 +439,34 @@ function throughJson(program: Program): Program {
   return JSON.parse(JSON.stringify(program)) as Program;
 }
 
-/** The program of a seed. */
-export function programOf(seed: number): Program {
+/** Returns the random numbers of a seed. Tests name the seeds that have found faults. */
+export function randomOf(seed: number): fc.Random {
   // Neighbouring seeds would begin with similar numbers.
-  return fc.sample(new Programs(), { seed: Math.imul(seed, 0x9e3779b1), numRuns: 1 })[0] as Program;
+  const generator = xorshift128plus(Math.imul(seed, 0x9e3779b1));
+  generator.jump();
+  return new fc.Random(generator);
 }
 
-/** Programs with the options that depend on the whole. `smaller` shrinks them. */
-class Programs extends fc.Arbitrary<Program> {
-  generate(random: fc.Random): fc.Value<Program> {
-    const plain = throughJson(drawn.generate(random, undefined).value);
-    // Derived from the seed, so that they draw no number.
-    const { seed = 0 } = plain;
-    const program: Program = {
-      ...plain,
-      ...(seed % 2 === 1 && { hasTenant: true }),
-      ...(seed % 3 === 1 && { hasOwnType: true }),
-    };
-    const isDeployed =
-      random.nextInt(1, 100) <= 35 && plain.actions.every(({ type }) => type !== "deploy");
-    const deployed = isDeployed ? withDeployment(program, random) : program;
-    const whole = throughJson(withExclusiveHandlers(deployed, random));
-    markFinalErrors(whole, random);
-    shareNames(whole, random);
-    awaitMarker(whole, random);
-    const hasHandler = random.nextInt(1, 100) <= 25;
-    return new fc.Value(hasHandler ? { ...whole, onFailure: true } : whole, undefined);
-  }
-
-  canShrinkWithoutContext(_value: unknown): _value is Program {
-    return false;
-  }
-
-  shrink(): fc.Stream<fc.Value<Program>> {
-    return fc.Stream.nil();
-  }
+/** The program of a seed, with the options that depend on the whole. `smaller` shrinks it. */
+export function programOf(programSeed: number): Program {
+  const random = randomOf(programSeed);
+  const plain = throughJson(drawn.generate(random, undefined).value);
+  // Derived from the seed, so that they draw no number.
+  const { seed = 0 } = plain;
+  const program: Program = {
+    ...plain,
+    ...(seed % 2 === 1 && { hasTenant: true }),
+    ...(seed % 3 === 1 && { hasOwnType: true }),
+  };
+  const isDeployed =
+    random.nextInt(1, 100) <= 35 && plain.actions.every(({ type }) => type !== "deploy");
+  const deployed = isDeployed ? withDeployment(program, random) : program;
+  const whole = throughJson(withExclusiveHandlers(deployed, random));
+  markFinalErrors(whole, random);
+  shareNames(whole, random);
+  awaitMarker(whole, random);
+  const hasHandler = random.nextInt(1, 100) <= 25;
+  return hasHandler ? { ...whole, onFailure: true } : whole;
 }
 
 /** Yields the part with one thing less: a part of a list, a level of nesting, or an option. */

@@ -271,9 +271,9 @@ describe("against an oracle that tries all orders", () => {
     output: fc.integer({ min: 0, max: 2 }),
   });
 
-  test("random register histories get the same verdict (SEED=42)", () => {
+  test("random register histories get the same verdict (SEED=42)", async () => {
     const judged = { linearizable: 0, illegal: 0, unknown: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 6 }), (drawn) => {
         const operations = drawn.map(({ invokedAt, length, isAnswered, ...rest }) => {
           const output = rest.input.type === "write" ? 0 : rest.output;

@@ -15,9 +15,9 @@ import { randomFor } from "./core/random.ts";
 import { applyPatch } from "./mutants/mutant.ts";
 
 describe("the event queue", () => {
-  test("returns events by time, then in insertion order (SEED=7)", () => {
+  test("returns events by time, then in insertion order (SEED=7)", async () => {
     const step = fc.oneof(fc.integer({ min: 0, max: 20 }), fc.constant("pop" as const));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
         const queue = new CheckpointQueue();
         const model: { time: number; value: number }[] = [];

@@ -61,9 +61,9 @@ function membersOf({ configuration, progress }: Members): object {
 }
 
 describe("configuration changes", () => {
-  test(`single changes give the same result as a joint change, 1000 cases (SEED=${SEED})`, () => {
+  test(`single changes give the same result as a joint change, 1000 cases (SEED=${SEED})`, async () => {
     let cases = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(others, others, fc.boolean(), (setup, changes, autoLeave) => {
         cases += 1;
         const start = oneByOne(alone, setup);
@@ -80,8 +80,8 @@ describe("configuration changes", () => {
     expect(cases).toBe(1_000);
   });
 
-  test(`a configuration is restored from its state, joint or not (SEED=${SEED})`, () => {
-    fc.assert(
+  test(`a configuration is restored from its state, joint or not (SEED=${SEED})`, async () => {
+    await fc.assert(
       fc.property(others, others, fc.boolean(), (setup, changes, isJoint) => {
         const start = oneByOne(alone, setup);
         const made = isJoint ? done(enterJoint(start, { changes, autoLeave: true }, base)) : start;
@@ -94,8 +94,8 @@ describe("configuration changes", () => {
     );
   });
 
-  test(`voters before and after a simple change overlap in every majority (SEED=${SEED})`, () => {
-    fc.assert(
+  test(`voters before and after a simple change overlap in every majority (SEED=${SEED})`, async () => {
+    await fc.assert(
       fc.property(others, others, (setup, changes) => {
         const start = oneByOne(alone, setup);
         const outcome = simpleChange(start, changes, base);
@@ -163,8 +163,8 @@ describe("encoded configuration changes", () => {
     context: fc.uint8Array({ maxLength: 20 }),
   });
 
-  test(`round-trip (SEED=${SEED})`, () => {
-    fc.assert(
+  test(`round-trip (SEED=${SEED})`, async () => {
+    await fc.assert(
       fc.property(change, (change) => {
         const decoded = decodeConfChange(encodeConfChange(change));
         expect(decoded).toEqual({ ...change, context: Uint8Array.from(change.context) });
@@ -173,8 +173,8 @@ describe("encoded configuration changes", () => {
     );
   });
 
-  test(`are decoded without throwing, whatever the bytes (SEED=${SEED})`, () => {
-    fc.assert(
+  test(`are decoded without throwing, whatever the bytes (SEED=${SEED})`, async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (data) => {
         const decoded = decodeConfChange(data);
         if (decoded === null) return true;

@@ -159,8 +159,8 @@ const operation = fc.oneof(
   fc.record({ type: fc.constant("restore" as const), ahead: fc.integer({ min: 1, max: 5 }) }),
 );
 
-test(`the log behaves like an array under random operations (SEED=${SEED})`, () => {
-  fc.assert(
+test(`the log behaves like an array under random operations (SEED=${SEED})`, async () => {
+  await fc.assert(
     fc.property(
       fc.array(operation, { maxLength: 40 }),
       fc.nat(60),
@@ -194,7 +194,7 @@ test(`the log behaves like an array under random operations (SEED=${SEED})`, () 
   );
 });
 
-test(`the in-flight window behaves like a list of (index, bytes) (SEED=${SEED})`, () => {
+test(`the in-flight window behaves like a list of (index, bytes) (SEED=${SEED})`, async () => {
   const step = fc.oneof(
     fc.record({ type: fc.constant("add" as const), by: fc.nat(3), bytes: fc.nat(50) }),
     fc.record({ type: fc.constant("free" as const), back: fc.nat(12) }),
@@ -204,7 +204,7 @@ test(`the in-flight window behaves like a list of (index, bytes) (SEED=${SEED})`
     maxMessages: fc.integer({ min: 1, max: 40 }),
     maxBytes: fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 400 })),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(limits, fc.array(step, { maxLength: 120 }), (limits, steps) => {
       const window = new Inflights(limits);
       let model: { index: number; bytes: number }[] = [];

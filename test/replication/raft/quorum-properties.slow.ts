@@ -24,9 +24,9 @@ const indexes = fc.array(
 );
 const voterSet = fc.uniqueArray(fc.integer({ min: 0, max: 9 }), { maxLength: 9 });
 
-test(`bugs 5 and 6: the committed index equals the naive one in 50000 random cases (SEED=${SEED})`, () => {
+test(`bugs 5 and 6: the committed index equals the naive one in 50000 random cases (SEED=${SEED})`, async () => {
   let cases = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(indexes, voterSet, voterSet, (acked, incoming, outgoing) => {
       cases += 1;
       const lookup = (id: number): number | undefined => acked[id];
@@ -40,7 +40,7 @@ test(`bugs 5 and 6: the committed index equals the naive one in 50000 random cas
   expect(cases).toBe(50_000);
 });
 
-test(`the outcome of a vote is what no further vote can change (SEED=${SEED})`, () => {
+test(`the outcome of a vote is what no further vote can change (SEED=${SEED})`, async () => {
   const votes = fc.array(fc.option(fc.boolean(), { nil: undefined }), {
     minLength: 10,
     maxLength: 10,
@@ -53,7 +53,7 @@ test(`the outcome of a vote is what no further vote can change (SEED=${SEED})`, 
     if (count(false)) return "won";
     return count(true) ? "pending" : "lost";
   };
-  fc.assert(
+  await fc.assert(
     fc.property(votes, voterSet, voterSet, (cast, incoming, outgoing) => {
       const lookup = (id: number): boolean | undefined => cast[id];
       const one = naive(incoming, cast);
@@ -76,7 +76,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8, 9])(
   },
 );
 
-test(`a read is confirmed exactly when a quorum has answered a later heartbeat, for the time that quorum promised (SEED=${SEED})`, () => {
+test(`a read is confirmed exactly when a quorum has answered a later heartbeat, for the time that quorum promised (SEED=${SEED})`, async () => {
   const answer = { from: fc.integer({ min: 2, max: 5 }), waitTicks: fc.nat(100) };
   const action = fc.oneof(
     fc.constant({ type: "read" as const }),
@@ -84,7 +84,7 @@ test(`a read is confirmed exactly when a quorum has answered a later heartbeat, 
     fc.record({ type: fc.constant("late" as const), ...answer, pick: fc.nat(20) }),
   );
   const voters = { incoming: [1, 2, 3, 4, 5], outgoing: [] };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
       const queue = new ReadQueue();
       const sent: { context: Uint8Array; reads: number }[] = [];

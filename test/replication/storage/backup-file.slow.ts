@@ -73,7 +73,7 @@ async function read(file: Uint8Array, cipher: Cipher | null, size = 4096): Promi
 
 function blocksOf(file: Buffer): Buffer[] {
   const blocks: Buffer[] = [];
-  for (let at = FIRST_LINE.length; at < file.length; ) {
+  for (let at = FIRST_LINE.length; at < file.length;) {
     const end = at + 5 + file.readUInt32LE(at + 1);
     blocks.push(file.subarray(at + 5, end));
     at = end + 32;
@@ -137,15 +137,11 @@ describe.each([
 
   test(`is refused after random changes (SEED=${SEED})`, async () => {
     const file = await encoded(cipher);
-    const isRefused = fc.asyncProperty(
-      edits,
-      fc.integer({ min: 1, max: 600 }),
-      async (all, size) => {
-        const changed = edited(file, all);
-        const expected = changed.equals(file) ? PAGES.flat() : expect.any(String);
-        expect(await read(changed, cipher, size)).toEqual(expected);
-      },
-    );
+    const isRefused = fc.property(edits, fc.integer({ min: 1, max: 600 }), async (all, size) => {
+      const changed = edited(file, all);
+      const expected = changed.equals(file) ? PAGES.flat() : expect.any(String);
+      expect(await read(changed, cipher, size)).toEqual(expected);
+    });
     await fc.assert(isRefused, fuzzing);
   });
 
@@ -153,7 +149,7 @@ describe.each([
     const file = await encoded(cipher);
     const blocks = blocksOf(file);
     expect(fileOf(blocks)).toEqual(file);
-    const isHandled = fc.asyncProperty(edits, fc.nat(blocks.length - 1), async (all, chosen) => {
+    const isHandled = fc.property(edits, fc.nat(blocks.length - 1), async (all, chosen) => {
       const changed = fileOf(blocks.map((one, at) => (at === chosen ? edited(one, all) : one)));
       const result = await read(changed, cipher);
       if (cipher !== null && !changed.equals(file)) expect(result).toEqual(expect.any(String));

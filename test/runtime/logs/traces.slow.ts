@@ -3,7 +3,7 @@
  * Method: the real SDK, exporting to memory.
  */
 import { context, propagation, SpanKind, SpanStatusCode, trace } from "@opentelemetry/api";
-import { AlwaysOffSampler, ParentBasedSampler } from "@opentelemetry/sdk-trace-node";
+import { AlwaysOffSampler, ParentBasedSampler } from "@opentelemetry/sdk-trace";
 import {
   defineGraph,
   defineWorkflow,

@@ -150,7 +150,7 @@ describe("the leader", () => {
     expect(leaderOf(copy.info())).toEqual({ leaderNodeId: "n3", term: 7 });
   });
 
-  test(`is the same in each event as in info, however far the host is ahead (SEED=${SEED})`, () => {
+  test(`is the same in each event as in info, however far the host is ahead (SEED=${SEED})`, async () => {
     // What has happened at the host, in order; events come later than views do, or at once.
     const step = fc.record({ leads: fc.nat({ max: 2 }), termAfter: fc.nat({ max: 2 }) });
     const property = fc.property(
@@ -185,6 +185,6 @@ describe("the leader", () => {
         expect(leaderOf(copy.info())).toEqual({ leaderNodeId, term: last.term });
       },
     );
-    fc.assert(property, { seed: SEED, numRuns: 300 });
+    await fc.assert(property, { seed: SEED, numRuns: 300 });
   });
 });

@@ -64,23 +64,23 @@ test.each([1, 2000])("a ValidationError crosses the channel with its %d issues",
 });
 
 describe("packed messages", () => {
-  test("proposals arrive in order with term, ticket and source", () => {
+  test("proposals arrive in order with term, ticket and source", async () => {
     const proposal = fc.record<Proposal>({
       command: bytes,
       term: whole,
       ticket: whole,
       source: fc.constantFrom("engine", "outside"),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(proposal), (proposals) => {
         expect(unpackProposals(packProposals(proposals))).toEqual(proposals);
       }),
     );
   });
 
-  test("state changes arrive with their values, and empty values differ from removals", () => {
+  test("state changes arrive with their values, and empty values differ from removals", async () => {
     const row = fc.tuple(fc.string({ unit: "grapheme" }), fc.option(bytes));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(row), whole, (rows, appliedIndex) => {
         const changes = { keys: rows.map(([key]) => key), values: rows.map(([, value]) => value) };
         const save = { appliedIndex, generation: 3, changes };
@@ -89,7 +89,7 @@ describe("packed messages", () => {
     );
   });
 
-  test("events arrive with the bytes of their batches, copied out of the surrounding buffer", () => {
+  test("events arrive with the bytes of their batches, copied out of the surrounding buffer", async () => {
     const view = bytes.map((some) => new Uint8Array([9, ...some, 9]).subarray(1, some.length + 1));
     const committed = fc
       .tuple(whole, whole, view, fc.option(fc.array(whole)))
@@ -97,7 +97,7 @@ describe("packed messages", () => {
         return { type: "committed", index, term, bytes: batch, tickets };
       });
     const saved = whole.map((appliedIndex): LogEvent => ({ type: "saved", appliedIndex }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.oneof(committed, saved)), (events) => {
         const packed = packEvents(events);
         const sum = events.reduce(

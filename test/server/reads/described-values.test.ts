@@ -68,7 +68,7 @@ test.each(["directly", "over HTTP"])("other work runs while a list is read %s", 
   const parsing = vi.spyOn(JSON, "parse").mockImplementation((text) => {
     if (text !== '["slow item"]') return parse(text);
     // Stands for a large part.
-    for (const until = performance.now() + 10; performance.now() < until; );
+    for (const until = performance.now() + 10; performance.now() < until;);
     order.push("part");
     setImmediate(() => order.push("other"));
     return parse(text);
@@ -82,7 +82,7 @@ test.each(["directly", "over HTTP"])("other work runs while a list is read %s", 
   expect(order.slice(0, 5)).toEqual(["part", "other", "part", "other", "part"]);
 });
 
-test("joined parts decode to the items of those that are lists (SEED=51)", () => {
+test("joined parts decode to the items of those that are lists (SEED=51)", async () => {
   const anything = fc.anything({
     key: fc.constantFrom("meta", "values", "0", "a.b", "€", "constructor"),
     values: [
@@ -99,5 +99,5 @@ test("joined parts decode to the items of those that are lists (SEED=51)", () =>
     const items = payloads.flatMap((payload) => itemsOf(decodePayload(payload, "")));
     expect(isDeepStrictEqual(decodePayload(list.payload(), ""), items)).toBe(true);
   });
-  fc.assert(property, { seed: 51, numRuns: cases(200) });
+  await fc.assert(property, { seed: 51, numRuns: cases(200) });
 });

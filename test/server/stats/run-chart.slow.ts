@@ -25,7 +25,7 @@ const timedRun = fc.tuple(time, time, fc.constantFrom(...statuses)).map(
   }),
 );
 
-test("at most 36 intervals without gaps count every start and end of the period (SEED=57)", () => {
+test("at most 36 intervals without gaps count every start and end of the period (SEED=57)", async () => {
   const end = fc.option(time, { nil: undefined, freq: 2 });
   const property = fc.property(fc.array(timedRun), end, end, (runs, from, to) => {
     const chart = new RunChart({ from, to }, NOW);
@@ -53,7 +53,7 @@ test("at most 36 intervals without gaps count every start and end of the period 
       counts(from ?? last - WEEK_MS, last),
     );
   });
-  fc.assert(property, { seed: 57, numRuns: 200 });
+  await fc.assert(property, { seed: 57, numRuns: 200 });
 });
 
 const job = defineWorkflow({ name: "job", version: 1 }, async (ctx) => {

@@ -6,11 +6,6 @@ import { randomBytes, randomInt, randomUUID, webcrypto } from "node:crypto";
 import { inspect, promisify } from "node:util";
 import { trace } from "@opentelemetry/api";
 import {
-  InMemorySpanExporter,
-  NodeTracerProvider,
-  SimpleSpanProcessor,
-} from "@opentelemetry/sdk-trace-node";
-import {
   defineGraph,
   defineWorkflow,
   registerType,
@@ -19,12 +14,13 @@ import {
   WorkflowRuntime,
 } from "raftwork";
 import { TestCluster, TestRuntime, type TestRuntimeOptions } from "raftwork/testing";
-import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { afterEach, describe, expect, test, vi } from "vitest";
 import { z } from "zod";
 import { checkExecution } from "../../../../src/runtime/options.ts";
 import type { Logger } from "../../../../src/util/base/logger.ts";
 import { temporaryDirectory } from "../../../support/processes/directories.ts";
 import { deferred } from "../../../support/promises.ts";
+import { registerSdk } from "../../../support/spans.ts";
 
 type Body = (ctx: WorkflowContext) => unknown;
 
@@ -378,12 +374,7 @@ describe("the application sees no difference", () => {
   });
 
   test("with OpenTelemetry, whose spans are recorded and not reported", async () => {
-    const exporter = new InMemorySpanExporter();
-    const provider = new NodeTracerProvider({
-      spanProcessors: [new SimpleSpanProcessor(exporter)],
-    });
-    provider.register();
-    onTestFinished(() => trace.disable());
+    const endedSpans = registerSdk();
     const tracer = trace.getTracer("shop");
     const child = defineWorkflow({ name: "child", version: 1 }, async (ctx) =>
       ctx.step("pack", () => tracer.startSpan("in a step").end()),
@@ -397,7 +388,7 @@ describe("the application sees no difference", () => {
       run(body, { workflows: [child] }),
     );
     expect(warnings).toEqual([expect.stringContaining("calls Math.random() at")]);
-    const names = exporter.getFinishedSpans().map(({ name }) => name);
+    const names = endedSpans().map(({ name }) => name);
     expect(names).toEqual(expect.arrayContaining(["in a step", "when live"]));
   });
 });

@@ -58,7 +58,7 @@ describe("TurnQueue", () => {
             see("timer");
             resolve();
           }, 1);
-          for (const start = performance.now(); performance.now() < start + 3; );
+          for (const start = performance.now(); performance.now() < start + 3;);
           queueMicrotask(() => see("turn"));
         },
         // Here its steps are called.
@@ -181,13 +181,13 @@ describe("TimerHeap", () => {
   const deadlinesOf = (timers: readonly Timer[]): number[] =>
     timers.map(({ operation }) => operation.deadline).sort((a, b) => a - b);
 
-  test("returns live timers by deadline, as a sorted list would (fast-check)", () => {
+  test("returns live timers by deadline, as a sorted list would (fast-check)", async () => {
     const action = fc.oneof(
       fc.record({ type: fc.constant("add" as const), deadline: fc.nat({ max: 50 }) }),
       fc.record({ type: fc.constant("remove" as const), at: fc.nat({ max: 30 }) }),
       fc.record({ type: fc.constant("take" as const) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 300 }), (actions) => {
         let naive: Timer[] = [];
         const heap = new TimerHeap((timer) => naive.some((one) => isSame(one, timer)));

@@ -149,7 +149,7 @@ const action = fc.oneof(
 
 test.each([0, REPLAY_RULES])(
   `every reader agrees with the model, whatever other readers change (rules %d, SEED=${SEED})`,
-  (rules) => {
+  async (rules) => {
     using isSpent = vi.spyOn(CopyBudget.prototype, "isSpent", "get");
     const property = fc.property(fc.array(action, { maxLength: 40, size: "max" }), (actions) => {
       const { cell, made, payload: first, nextStep } = openCell(rules);
@@ -216,7 +216,7 @@ test.each([0, REPLAY_RULES])(
       }
       expect(variableRows(events)[0]?.bands.map(({ value }) => value)).toEqual(moments);
     });
-    fc.assert(property, { seed: SEED, numRuns: cases(200) });
+    await fc.assert(property, { seed: SEED, numRuns: cases(200) });
   },
 );
 

@@ -165,111 +165,107 @@ test("random programs take the same path on leader, follower and in every replay
   let ended = 0;
   let cancelled = 0;
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(anyOp, { minLength: 1, maxLength: 4 }),
-      fc.nat(),
-      async (ops, seed) => {
-        const random = new SeededRandom(seed);
-        const traces: string[][] = [];
-        const workflow = defineWorkflow({ name: "program", version: 1 }, async (ctx) => {
-          const shared: Shared = { trace: [], level: 0, retryMs: seed % 2 === 0 ? 3 : 60 };
-          traces.push(shared.trace);
-          if (seed % 3 === 0) {
-            ctx.onSignal("b", async (scoped) => {
-              await scoped.step("handled", () => 1).catch(() => {});
-              shared.level += 5;
-            });
-            const withoutWaits = (op: Op): boolean => !JSON.stringify(op).includes('"wait"');
-            await runOps(ctx, ops.filter(withoutWaits), "", shared);
-          } else {
-            await runOps(ctx, ops, "", shared);
-          }
-          return shared.trace.length;
-        });
-        const scheduler = new VirtualScheduler();
-        const disk = new FakeDisk();
-        // In half of the worlds a run is evicted whenever possible, and applied state may or may
-        // not be saved.
-        const isForgetful = random.below(2) === 0;
-        const settings = {
-          replay: random.below(2) === 0 ? "always" : "onEviction",
-          maxResidentRuns: isForgetful ? 0 : 10_000,
-        } as const;
-        // One crash often comes soon after another.
-        const moreCrashes = isForgetful ? 15 * random.below(3) : 0;
-        const workflows = [workflow];
-        const housekeeping = scheduler;
-        const open = async (): Promise<Harness> => {
-          const options = { workflows, disk, scheduler, housekeeping, settings, manual: true };
-          const boot = await Harness.open(options);
-          boot.log.savesAtOnce = !isForgetful || random.below(2) === 0;
-          return boot;
-        };
-        let node = await open();
-        void node.start(workflow, undefined, { workflowId: "p" }).catch(() => {});
-        node.log.commit();
-        await node.advance(0);
-        const all: Harness[] = [node];
-        const isOver = (): boolean =>
-          all.some(({ events }) =>
-            events.some((event) => event.endsWith(" p") && !event.startsWith("started")),
-          );
-        for (let round = 0; round < 1000 && !isOver(); round += 1) {
-          await node.advance(random.below(4));
-          // A proposer's order is kept by every log.
-          const count = 1 + random.below(4);
-          node.log.commit((_proposal, at) => at < count);
-          const run = node.get(workflow, "p");
-          const chance = random.below(100);
-          if (chance < 8) void run.signal(random.below(2) === 0 ? "a" : "b", round).catch(() => {});
-          else if (chance < 9 && round > 5) void run.cancel().catch(() => {});
-          else if (chance < 12) {
-            node.log.depose();
-            await node.advance(1);
-            node.log.lead();
-          } else if (chance < 15 + moreCrashes) {
-            await node.crash();
-            // If the state was not saved, all but the last entries were reported.
-            const reported = disk.entries.length - random.below(4);
-            disk.notifiedIndex = Math.max(disk.appliedIndex, reported);
-            await node.advance(random.below(2) * 100);
-            node = await open();
-            all.push(node);
-          }
-        }
-        for (const boot of all) expect([...boot.fatal, ...boot.blocked]).toEqual([]);
-        expect(isOver()).toBe(true);
-        ended += 1;
-        if (commandsOf(node).some(({ type }) => type === "Cancel")) cancelled += 1;
-        // Losers of a race may come after the end, without effect.
-        const end = disk.entries.findLastIndex(({ bytes }) => isEnd(bytes));
-        expect(end).toBeGreaterThan(0);
-        node.log.saveAll();
-        const left = [...disk.state.rows.keys()].filter((key) => /^(timer|operation)\//.test(key));
-        expect(left).toEqual([]);
-        const boots = traces.length;
-        for (const replay of ["onEviction", "always"] as const) {
-          const follower = await Harness.open({
-            workflows: [workflow],
-            lead: false,
-            settings: { replay },
+    fc.property(fc.array(anyOp, { minLength: 1, maxLength: 4 }), fc.nat(), async (ops, seed) => {
+      const random = new SeededRandom(seed);
+      const traces: string[][] = [];
+      const workflow = defineWorkflow({ name: "program", version: 1 }, async (ctx) => {
+        const shared: Shared = { trace: [], level: 0, retryMs: seed % 2 === 0 ? 3 : 60 };
+        traces.push(shared.trace);
+        if (seed % 3 === 0) {
+          ctx.onSignal("b", async (scoped) => {
+            await scoped.step("handled", () => 1).catch(() => {});
+            shared.level += 5;
           });
-          for (const { bytes } of disk.entries.slice(0, end)) {
-            follower.log.append(bytes, null);
-            await follower.advance(0);
-          }
-          await follower.advance(100);
-          expect([...follower.blocked, ...follower.fatal]).toEqual([]);
-          expect(follower.mismatches).toEqual([]);
+          const withoutWaits = (op: Op): boolean => !JSON.stringify(op).includes('"wait"');
+          await runOps(ctx, ops.filter(withoutWaits), "", shared);
+        } else {
+          await runOps(ctx, ops, "", shared);
         }
-        expect(traces.length).toBeGreaterThan(boots);
-        // A node may answer a marker otherwise than the log does later. Nothing that follows has an
-        // effect, and the run is replayed.
-        const calls = traces.map((trace) => untilWrongAnswer(trace, traces.at(-1) ?? []));
-        const longest = calls.reduce((one, other) => (other.length > one.length ? other : one));
-        for (const trace of calls) expect(isPrefix(trace, longest), trace.join("\n")).toBe(true);
-      },
-    ),
+        return shared.trace.length;
+      });
+      const scheduler = new VirtualScheduler();
+      const disk = new FakeDisk();
+      // In half of the worlds a run is evicted whenever possible, and applied state may or may
+      // not be saved.
+      const isForgetful = random.below(2) === 0;
+      const settings = {
+        replay: random.below(2) === 0 ? "always" : "onEviction",
+        maxResidentRuns: isForgetful ? 0 : 10_000,
+      } as const;
+      // One crash often comes soon after another.
+      const moreCrashes = isForgetful ? 15 * random.below(3) : 0;
+      const workflows = [workflow];
+      const housekeeping = scheduler;
+      const open = async (): Promise<Harness> => {
+        const options = { workflows, disk, scheduler, housekeeping, settings, manual: true };
+        const boot = await Harness.open(options);
+        boot.log.savesAtOnce = !isForgetful || random.below(2) === 0;
+        return boot;
+      };
+      let node = await open();
+      void node.start(workflow, undefined, { workflowId: "p" }).catch(() => {});
+      node.log.commit();
+      await node.advance(0);
+      const all: Harness[] = [node];
+      const isOver = (): boolean =>
+        all.some(({ events }) =>
+          events.some((event) => event.endsWith(" p") && !event.startsWith("started")),
+        );
+      for (let round = 0; round < 1000 && !isOver(); round += 1) {
+        await node.advance(random.below(4));
+        // A proposer's order is kept by every log.
+        const count = 1 + random.below(4);
+        node.log.commit((_proposal, at) => at < count);
+        const run = node.get(workflow, "p");
+        const chance = random.below(100);
+        if (chance < 8) void run.signal(random.below(2) === 0 ? "a" : "b", round).catch(() => {});
+        else if (chance < 9 && round > 5) void run.cancel().catch(() => {});
+        else if (chance < 12) {
+          node.log.depose();
+          await node.advance(1);
+          node.log.lead();
+        } else if (chance < 15 + moreCrashes) {
+          await node.crash();
+          // If the state was not saved, all but the last entries were reported.
+          const reported = disk.entries.length - random.below(4);
+          disk.notifiedIndex = Math.max(disk.appliedIndex, reported);
+          await node.advance(random.below(2) * 100);
+          node = await open();
+          all.push(node);
+        }
+      }
+      for (const boot of all) expect([...boot.fatal, ...boot.blocked]).toEqual([]);
+      expect(isOver()).toBe(true);
+      ended += 1;
+      if (commandsOf(node).some(({ type }) => type === "Cancel")) cancelled += 1;
+      // Losers of a race may come after the end, without effect.
+      const end = disk.entries.findLastIndex(({ bytes }) => isEnd(bytes));
+      expect(end).toBeGreaterThan(0);
+      node.log.saveAll();
+      const left = [...disk.state.rows.keys()].filter((key) => /^(timer|operation)\//.test(key));
+      expect(left).toEqual([]);
+      const boots = traces.length;
+      for (const replay of ["onEviction", "always"] as const) {
+        const follower = await Harness.open({
+          workflows: [workflow],
+          lead: false,
+          settings: { replay },
+        });
+        for (const { bytes } of disk.entries.slice(0, end)) {
+          follower.log.append(bytes, null);
+          await follower.advance(0);
+        }
+        await follower.advance(100);
+        expect([...follower.blocked, ...follower.fatal]).toEqual([]);
+        expect(follower.mismatches).toEqual([]);
+      }
+      expect(traces.length).toBeGreaterThan(boots);
+      // A node may answer a marker otherwise than the log does later. Nothing that follows has an
+      // effect, and the run is replayed.
+      const calls = traces.map((trace) => untilWrongAnswer(trace, traces.at(-1) ?? []));
+      const longest = calls.reduce((one, other) => (other.length > one.length ? other : one));
+      for (const trace of calls) expect(isPrefix(trace, longest), trace.join("\n")).toBe(true);
+    }),
     { numRuns: cases(200), seed: 20_261_121 },
   );
   expect(ended).toBe(cases(200));
@@ -284,7 +280,7 @@ async function keysOf(history: AsyncIterable<{ key: string | null }>): Promise<u
 
 test("a fork takes the path of its source run up to the fork point (SEED=20261223)", async () => {
   let copied = 0;
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(anyOp, { minLength: 1, maxLength: 4 }),
     fc.nat(),
     async (ops, seed) => {

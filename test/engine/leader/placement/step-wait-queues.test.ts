@@ -106,7 +106,7 @@ describe("waiting steps", () => {
     expect([waiting.go(5), waiting.offers]).toEqual([["run7"], 1001]);
   });
 
-  test("all start exactly once, under random arrivals and removals (SEED=9)", () => {
+  test("all start exactly once, under random arrivals and removals (SEED=9)", async () => {
     const step = fc.tuple(
       fc.constantFrom("a", "b", "c"),
       fc.nat(3),
@@ -129,6 +129,6 @@ describe("waiting steps", () => {
       expect(gone).toHaveLength(added);
       expect(waiting.lines.isEmpty).toBe(true);
     });
-    fc.assert(property, { seed: 9, numRuns: 300 });
+    await fc.assert(property, { seed: 9, numRuns: 300 });
   });
 });

@@ -228,7 +228,7 @@ describe("held steps", () => {
       ...(["contact", "no contact", "drain", "go on", "abandon"] as const),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(move, { maxLength: 120 }), async (moves) => {
+      fc.property(fc.array(move, { maxLength: 120 }), async (moves) => {
         const line = new Line();
         let came = 0;
         for (const one of moves) {

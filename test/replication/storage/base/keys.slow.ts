@@ -21,8 +21,8 @@ const anyNumber = fc.oneof(
 );
 
 describe(`numbers in keys (SEED=${SEED})`, () => {
-  test("round-trip, and sort numerically", () => {
-    fc.assert(
+  test("round-trip, and sort numerically", async () => {
+    await fc.assert(
       fc.property(anyNumber, anyNumber, (one, other) => {
         const [a, b] = [encodeNumber(one), encodeNumber(other)];
         expect(decodeNumber(a)).toBe(one);
@@ -33,8 +33,8 @@ describe(`numbers in keys (SEED=${SEED})`, () => {
     );
   });
 
-  test("are not prefixes of one another", () => {
-    fc.assert(
+  test("are not prefixes of one another", async () => {
+    await fc.assert(
       fc.property(anyNumber, anyNumber, (one, other) => {
         fc.pre(one !== other);
         expect(encodeNumber(one).startsWith(encodeNumber(other))).toBe(false);
@@ -76,8 +76,8 @@ describe(`the order of strings (SEED=${SEED})`, () => {
     }),
   );
 
-  test("is that of their UTF-8 bytes", () => {
-    fc.assert(
+  test("is that of their UTF-8 bytes", async () => {
+    await fc.assert(
       fc.property(anyText, anyText, (one, other) => {
         expect(Math.sign(compareUtf8(one, other))).toBe(
           Buffer.compare(Buffer.from(one), Buffer.from(other)),
@@ -103,8 +103,8 @@ describe("the layout", () => {
     }
   });
 
-  test("a prefix's range holds every key below it and no other", () => {
-    fc.assert(
+  test("a prefix's range holds every key below it and no other", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: "binary", maxLength: 5 }), (tail) => {
         const { gte, lt } = prefixRange("g/11/state/");
         expect(compareUtf8(`g/11/state/${tail}`, gte) >= 0).toBe(true);
@@ -116,8 +116,8 @@ describe("the layout", () => {
 });
 
 describe(`checksums of values (SEED=${SEED})`, () => {
-  test("accept only the value that was written under the same key", () => {
-    fc.assert(
+  test("accept only the value that was written under the same key", async () => {
+    await fc.assert(
       fc.property(fc.string(), fc.uint8Array({ maxLength: 60 }), fc.nat(), (key, value, where) => {
         const sealed = seal(key, value);
         expect([...(unseal(key, sealed) ?? [])]).toEqual([...value]);

@@ -169,7 +169,7 @@ class World {
 
 test(`reads show all that was applied, whatever is on disk (SEED=${SEED})`, async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(anyAction, { maxLength: 40 }), async (actions) => {
+    fc.property(fc.array(anyAction, { maxLength: 40 }), async (actions) => {
       const world = new World();
       const scans: { found: AsyncIterable<readonly never[]>; expected: string[] }[] = [];
       for (const action of actions) {

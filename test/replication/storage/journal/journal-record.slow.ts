@@ -15,7 +15,7 @@ const fileNumber = fc.nat({ max: 300 });
 const place = fc.nat({ max: 20 }).map((count) => count * 8);
 
 describe(`a frame (SEED=${SEED})`, () => {
-  test("is read back as it was written, with the positions of its data", () => {
+  test("is read back as it was written, with the positions of its data", async () => {
     const property = fc.property(journalAppend, fileNumber, place, (append, file, at) => {
       const frame = prepareFrame(append, file);
       const bytes = Buffer.alloc(at + frame.bytes + 8, 0xff);
@@ -39,10 +39,10 @@ describe(`a frame (SEED=${SEED})`, () => {
       }));
       expect(read).toEqual(written);
     });
-    fc.assert(property, { seed: SEED, numRuns: cases(1000) });
+    await fc.assert(property, { seed: SEED, numRuns: cases(1000) });
   });
 
-  test("is invalid in another file, at another position, or without its last byte", () => {
+  test("is invalid in another file, at another position, or without its last byte", async () => {
     const property = fc.property(journalAppend, fileNumber, (append, file) => {
       const bytes = frameOf(append, file);
       expect(readFrame(bytes, { file, at: 0 })).not.toBeNull();
@@ -51,10 +51,10 @@ describe(`a frame (SEED=${SEED})`, () => {
       const length = 16 + bytes.readUInt32LE(4) + bytes.readUInt32LE(8);
       expect(readFrame(bytes.subarray(0, length - 1), { file, at: 0 })).toBeNull();
     });
-    fc.assert(property, { seed: SEED, numRuns: cases(500) });
+    await fc.assert(property, { seed: SEED, numRuns: cases(500) });
   });
 
-  test("is invalid when any bit is flipped", () => {
+  test("is invalid when any bit is flipped", async () => {
     const property = fc.property(journalAppend, fc.nat(), (append, where) => {
       const bytes = frameOf(append, 1);
       const length = 16 + bytes.readUInt32LE(4) + bytes.readUInt32LE(8);
@@ -62,7 +62,7 @@ describe(`a frame (SEED=${SEED})`, () => {
       bytes[at] = (bytes[at] ?? 0) ^ (1 << (where % 8));
       expect(readFrame(bytes, { file: 1, at: 0 })).toBeNull();
     });
-    fc.assert(property, { seed: SEED, numRuns: cases(2000) });
+    await fc.assert(property, { seed: SEED, numRuns: cases(2000) });
   });
 });
 

@@ -84,8 +84,8 @@ const to = { clusterId: "cluster ü", nodeId: "b", incarnation: 1 };
 const route = encodeRoute({ from, to });
 
 describe("frames", () => {
-  test("round-trip, within the estimated size", () => {
-    fc.assert(
+  test("round-trip, within the estimated size", async () => {
+    await fc.assert(
       fc.property(fc.array(groupMessage, { maxLength: 6 }), (messages) => {
         const frame = encodeFrame(route, messages);
         expect(hasRoute(frame, route)).toBe(true);
@@ -96,8 +96,8 @@ describe("frames", () => {
     );
   });
 
-  test("match the schema, so that other programs can read them", () => {
-    fc.assert(
+  test("match the schema, so that other programs can read them", async () => {
+    await fc.assert(
       fc.property(fc.array(groupMessage, { minLength: 1, maxLength: 3 }), (messages) => {
         const frame = raftwork.Frame.decode(encodeFrame(route, messages));
         expect(frame.route).toMatchObject({ from: { nodeId: "a" }, to: { nodeId: "b" } });
@@ -133,14 +133,14 @@ describe("frames", () => {
     }
   });
 
-  test("any payload with a valid checksum is refused or well formed", () => {
+  test("any payload with a valid checksum is refused or well formed", async () => {
     const bodies = fc.oneof(
       fc.uint8Array({ maxLength: 300 }),
       fc
         .tuple(fc.array(groupMessage, { minLength: 1, maxLength: 3 }), mutations())
         .map(([messages, mutate]) => mutate(encodeFrame(route, messages).slice(route.length + 5))),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(bodies, (body) => {
         const frame = new Uint8Array(route.length + 5 + body.length);
         frame.set(route);
@@ -204,8 +204,8 @@ describe("frames", () => {
     expect(decodeMessage(encoded).message).toEqual(silent);
   });
 
-  test("a single message round-trips too", () => {
-    fc.assert(
+  test("a single message round-trips too", async () => {
+    await fc.assert(
       fc.property(groupMessage, (one) => {
         expect(decodeMessage(encodeMessage(one))).toEqual(one);
       }),
@@ -229,12 +229,12 @@ describe("records", () => {
     encodePart({ state: "part", number: 7, checksum: 9, data: new Uint8Array(20) }),
   ];
 
-  test("any input is accepted or refused with one type of error", () => {
+  test("any input is accepted or refused with one type of error", async () => {
     const inputs = fc.oneof(
       fc.uint8Array({ maxLength: 200 }),
       fc.tuple(fc.constantFrom(...samples), mutations()).map(([sample, mutate]) => mutate(sample)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(inputs, fc.constantFrom(...decoders), (input, decode) => {
         acceptOrRefuse<unknown>(() => decode(input));
       }),

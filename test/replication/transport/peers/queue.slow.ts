@@ -17,8 +17,8 @@ const act = fc.oneof(
 );
 
 describe("PeerQueue", () => {
-  test("returns the queued messages: urgent first, each kind in order, in parts that fit", () => {
-    fc.assert(
+  test("returns the queued messages: urgent first, each kind in order, in parts that fit", async () => {
+    await fc.assert(
       fc.property(fc.array(act, { maxLength: 200 }), (acts) => {
         const bytesMax = 20_000;
         const queue = new PeerQueue(bytesMax);

@@ -32,7 +32,7 @@ describeModes(MODES, (mode, test) => {
           sum: await sum.update((before) => before.plus(more.cents)),
         }),
       });
-      const sent = (await ctx.waitForSignal("sent")) as Money;
+      const sent = await ctx.waitForSignal<Money>("sent");
       const { cents } = await paid.value;
       const stepped = await ctx.step("count", async (step) => {
         if (step.lastHeartbeat === undefined) {
