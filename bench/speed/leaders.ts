@@ -98,7 +98,7 @@ async function load(
  * safe to retry.
  */
 async function insist(call: () => Promise<unknown>): Promise<void> {
-  for (const endMs = performance.now() + MINUTE_MS; ; ) {
+  for (const endMs = performance.now() + MINUTE_MS; ;) {
     try {
       await call();
       return;

@@ -192,7 +192,7 @@ async function measureLoads(
   const measure = async (name: string, share: number, atOnce: number): Promise<number> => {
     const speed = node.addRuns(Math.ceil(share * runs), atOnce);
     let logBytes = 0;
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       isDone = (await Promise.race([speed, delay(POLL_MS)])) !== undefined;
       logBytes = Math.max(logBytes, await cluster.sql(LOG_BYTES));
     }

@@ -11,8 +11,7 @@ import { type RecordValue, recordPages } from "../records.mjs";
 
 /** The result of a step. Its size is that of the string, the bytes, or the objects as JSON. */
 export type LargeValue =
-  | RecordValue
-  | { readonly type: "string" | "buffer" | "objects"; readonly kilobytes: number };
+  RecordValue | { readonly type: "string" | "buffer" | "objects"; readonly kilobytes: number };
 
 /** Asks the leader for `runs` runs of `steps` steps each, `atOnce` at a time. */
 export interface LargeRequest {

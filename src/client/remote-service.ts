@@ -530,7 +530,7 @@ export class RemoteService implements api.WorkflowService {
     const { scheduler, pollMs, concurrency } = this.#options;
     const until = scheduler.now() + (bounds.timeoutMs ?? Infinity);
     const leftMs = (): number => Math.max(0, until - scheduler.now());
-    for (let answer: T | undefined; ; ) {
+    for (let answer: T | undefined; ;) {
       const next = callAfter(answer);
       const free = concurrency * LONG_POLLS_PER_SLOT - this.#longPolls;
       const reserved = answer === undefined ? concurrency : 0;

@@ -52,7 +52,7 @@ export class SharedChecks {
     this.#dependencies.scheduler.setTimeout(
       () => {
         const checks: Promise<void>[] = [];
-        for (const all = [...this.#waits]; all.length > 0; )
+        for (const all = [...this.#waits]; all.length > 0;)
           checks.push(this.#check(all.splice(0, AWAITED_MAX)));
         void Promise.allSettled(checks).then(() => this.#checkLater());
       },

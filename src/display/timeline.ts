@@ -341,7 +341,7 @@ class Drawing {
    */
   #lastBefore(path: string): number {
     let last = Math.max(this.#startedAt, this.#within.get(path) ?? 0);
-    for (let end = path.length; end > 0; ) {
+    for (let end = path.length; end > 0;) {
       end = path.lastIndexOf("/", end - 2) + 1;
       last = Math.max(last, this.#own.get(path.slice(0, end)) ?? 0);
     }

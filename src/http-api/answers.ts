@@ -44,12 +44,7 @@ export type RunStatusText = RunStatus;
  * requests and responses are superjson's `{ json, meta }`.
  */
 export type Value =
-  | string
-  | number
-  | boolean
-  | null
-  | readonly Value[]
-  | { readonly [key: string]: Value };
+  string | number | boolean | null | readonly Value[] | { readonly [key: string]: Value };
 
 /** A value with its types, as superjson writes it. */
 export interface ExactValue {

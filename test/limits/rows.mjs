@@ -104,7 +104,7 @@ export function oneError(roundTrip) {
 export function pages(fixture, total, read) {
   const at = async (world) => {
     let seen = 0;
-    for (let cursor; cursor !== null; ) {
+    for (let cursor; cursor !== null;) {
       const { count, next } = await read(world, PAGE_ITEMS, cursor);
       [seen, cursor] = [seen + count, next];
     }

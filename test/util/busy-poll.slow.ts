@@ -66,7 +66,7 @@ class Loop {
   /** Waits repeatedly for this long; returns the turns. */
   waitFor(ms: number): number {
     let turns = 0;
-    for (const end = this.now + ms; this.now < end; ) {
+    for (const end = this.now + ms; this.now < end;) {
       const { during, after } = this.wait();
       turns += during + after;
     }
@@ -210,7 +210,7 @@ test("the run queue wait time, where Linux reports it, only increases", () => {
   expect(queue !== null).toBe(existsSync("/proc/thread-self/schedstat"));
   if (queue === null) return;
   const first = queue.waitedMs();
-  for (const end = performance.now() + 20; performance.now() < end; );
+  for (const end = performance.now() + 20; performance.now() < end;);
   const second = queue.waitedMs();
   queue.close();
   expect(first).toBeGreaterThanOrEqual(0);

@@ -111,7 +111,7 @@ export function watchGraph(): () => void {
     const drawing = await query<string>("drawing", hasEnded ? "ended" : "running");
     if (!isStopped)
       graphRun.value = { ...readDrawing(drawing), counts: new Map(nodes), state, omittedKeys };
-    for (let isFull = true; isFull; ) {
+    for (let isFull = true; isFull;) {
       const page = await query<[name: string, config: string][]>("configs", knownCount);
       if (isStopped) return;
       for (const [name, config] of page) {

@@ -4,15 +4,7 @@ import { isAdmin } from "../app/live.ts";
 
 /** An action on runs, which is also the last segment of its API path. */
 export type RunAction =
-  | "retry"
-  | "resume"
-  | "fork"
-  | "rerun"
-  | "pause"
-  | "cancel"
-  | "terminate"
-  | "dismiss"
-  | "delete";
+  "retry" | "resume" | "fork" | "rerun" | "pause" | "cancel" | "terminate" | "dismiss" | "delete";
 
 /** All actions, in the order of their buttons. */
 export const RUN_ACTIONS: readonly RunAction[] = [

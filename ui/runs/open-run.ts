@@ -115,7 +115,7 @@ export async function readFullEvents(
   end = Number.POSITIVE_INFINITY,
 ): Promise<HistoryEventAnswer[]> {
   const all: HistoryEventAnswer[] = [];
-  for (let next: number | null = from; next !== null && next < end; ) {
+  for (let next: number | null = from; next !== null && next < end;) {
     const answer: HistoryAnswer = await read(runPath(workflowId, "/history"), {
       run: runNumber,
       from: next,
@@ -161,7 +161,7 @@ async function load(ownGeneration: number): Promise<void> {
     const isSame = shown?.runNumber === runNumber && shown.startedAt === described.startedAt;
     let known = isSame ? events.peek() : [];
     const path = runPath(workflowId, "/history");
-    for (let from: number | null = known.length; from !== null; ) {
+    for (let from: number | null = known.length; from !== null;) {
       const page = { run: runNumber, from, limit: PAGE, valueBytesMax: VALUE_BYTES_MAX };
       const answer: HistoryAnswer = await read(path, page);
       if (ownGeneration !== generation) {

@@ -385,7 +385,7 @@ async function* merged<A, B>(
     if (items === main) await writer.write("end");
   };
   void Promise.all([copy(main), copy(other)]).catch((error: unknown) => writer.abort(error));
-  for (let next = reader.read(); ; ) {
+  for (let next = reader.read(); ;) {
     const { value = "idle" } = (await within(next, CHECK_INTERVAL_MS)) ?? {};
     yield value;
     if (value === "end") return;

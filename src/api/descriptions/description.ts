@@ -13,13 +13,7 @@ export type JsonObject = { readonly [key: string]: unknown };
 
 /** Status of a run: `running`, or how it ended. */
 export type RunStatus =
-  | "running"
-  | "completed"
-  | "failed"
-  | "cancelled"
-  | "terminated"
-  | "timedOut"
-  | "continuedAsNew";
+  "running" | "completed" | "failed" | "cancelled" | "terminated" | "timedOut" | "continuedAsNew";
 
 /**
  * Why a run needs attention.
@@ -472,12 +466,7 @@ export interface RunPage {
 
 /** What to do at a scheduled time if the run of an earlier time is still in progress. */
 export type OverlapPolicy =
-  | "skip"
-  | "bufferOne"
-  | "bufferAll"
-  | "cancelOther"
-  | "terminateOther"
-  | "allowAll";
+  "skip" | "bufferOne" | "bufferAll" | "cancelOther" | "terminateOther" | "allowAll";
 
 /** A run that a schedule has started. */
 export interface ScheduledRun {

@@ -68,7 +68,7 @@ async function steer(
 
 /** Follows the history of a run, and of the runs that it continues as. */
 async function* eventsOf(run: WorkflowRun): AsyncGenerator<HistoryEvent, void, undefined> {
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     isLast = true;
     for await (const event of run.history({ follow: true })) {
       isLast = event.type !== "RunContinueAsNew";

@@ -35,7 +35,7 @@ export async function cronTimes(
     const clock = await parse(expression);
     let time = Math.min(after, LAST_TIME);
     let offset = steadyOffset(time, timeZone);
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       const shown = nextAfter(clock, time + (offset ?? offsetAt(time, timeZone)));
       if (shown === Infinity) break;
       // Near a clock change, search a day at a time: `shown` may be in an hour that has passed.

@@ -190,7 +190,7 @@ export class ApiClient {
     const { workflowId, runNumber: run, parts, positionOf, reconnectMs = 1000 } = followed;
     let { from } = followed;
     let hasEnded = false;
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       try {
         const query = { run, from, follow: true };
         for await (const line of this.lines<T>(runPath(workflowId, ...parts), query)) {

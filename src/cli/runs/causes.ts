@@ -132,7 +132,7 @@ export async function repairCause(
   if (bulk.matched === 0) {
     throw new CommandError(`No runs have the cause ${cause}; see raftwork causes`, EXIT.notFound);
   }
-  for (let misses = 0; !bulk.isOver; ) {
+  for (let misses = 0; !bulk.isOver;) {
     await delay(POLL_MS);
     try {
       bulk = await client.request<BulkAnswer>(`/bulk/${bulk.id}`);

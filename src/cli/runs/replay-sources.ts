@@ -93,7 +93,7 @@ async function recordedRun(file: string): Promise<SourceRun> {
 }
 
 async function* nodeRuns(client: ApiClient): AsyncGenerator<SourceRun> {
-  for (let cursor: string | null | undefined; cursor !== null; ) {
+  for (let cursor: string | null | undefined; cursor !== null;) {
     const query = { status: "running", limit: LIST_RUNS_MAX, cursor };
     const page: RunsAnswer = await client.request("/runs", { query });
     for (let at = 0; at < page.runs.length; at += FETCHES_MAX) {

@@ -161,12 +161,7 @@ export type NextAttempt =
  * - `givenUp`: it has started, and its node has aborted it in good order.
  */
 export type AttemptStart =
-  | "none"
-  | "markedNotStarted"
-  | "recorded"
-  | "started"
-  | "lost"
-  | "givenUp";
+  "none" | "markedNotStarted" | "recorded" | "started" | "lost" | "givenUp";
 
 /**
  * An attempt whose worker is recorded in the log, so that a new leader can ask that worker for the

@@ -45,7 +45,7 @@ export async function settleDeadLetters(
     encodePayload(value, { field: action, limitBytes: Infinity });
   const all: DeadLetter[] = [];
   try {
-    for (let known = -1; known < all.length; ) {
+    for (let known = -1; known < all.length;) {
       known = all.length;
       const request = { name: GRAPH_QUERIES.deadLetters, input: encoded(known) };
       const page = await queryRun(context, target, request, bounds);

@@ -413,7 +413,7 @@ async function addCandidates(run: RunView, search: Search, parts: HistoryParts):
   const starts = new Map<string, { readonly time: number; readonly isOwn: boolean }>();
   const lost = { from: Infinity, through: 0 };
   let siblings: RunView[] | undefined;
-  for (let from = 0; ; ) {
+  for (let from = 0; ;) {
     const { events, isLast } = await parts.events(run, from);
     for (const { command, machineTime: time, seq } of events) {
       from = seq + 1;

@@ -197,7 +197,7 @@ async function startOrJoin(
  */
 function isWithin(caller: RunName | undefined, run: RunName, parts: GroupParts): boolean {
   // Workflow ids can be used again, so the chain of parents may form a cycle, which `seen` ends.
-  for (const seen = new Set<string>(); caller !== undefined && !seen.has(caller.workflowId); ) {
+  for (const seen = new Set<string>(); caller !== undefined && !seen.has(caller.workflowId);) {
     if (seen.add(caller.workflowId).has(run.workflowId)) return true;
     const found = parts.applyLoop.machine.findRun(caller.workflowId);
     caller = parts.reader.history.linksOf(found).parent;

@@ -230,7 +230,7 @@ export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
   for (const first of fates.keys()) {
     const chain = new Set<string>();
     let key: string | null = first;
-    for (; key !== null && !calls.has(key) && !chain.has(key); ) {
+    for (; key !== null && !calls.has(key) && !chain.has(key);) {
       chain.add(key);
       // The chain can end at a copied call, because the fork replays copied events in their order
       // and cannot stray there.

@@ -504,7 +504,7 @@ function resumption(source: ForkSource, choices: Choices): Resumption {
   });
   let place = beforeDeferredUpdates(source, failedAt);
   const counted = new Set<UndoneSaga>();
-  for (let added = failing; ; ) {
+  for (let added = failing; ;) {
     for (const saga of added) {
       const redo = redoOf(saga, source.workflowId);
       for (const key of redo.again) again.add(key);

@@ -128,7 +128,7 @@ export function ancestorsOf(
   { applyLoop, reader }: GroupParts,
 ): { readonly parent: RunView; readonly key: string }[] {
   const ancestors = [];
-  for (let child = run; ancestors.length < ANCESTORS_MAX; ) {
+  for (let child = run; ancestors.length < ANCESTORS_MAX;) {
     const link = reader.history.linksOf(child).parent;
     const parent = link && applyLoop.machine.findRun(link.workflowId, link.runNumber);
     if (!link || !parent || Buffer.compare(parent.runId, link.runId) !== 0) break;
@@ -145,7 +145,7 @@ export function ancestorsOf(
 async function checkForksAbove(run: RunView, parts: HistoryParts): Promise<void> {
   let child = run;
   for (const { parent, key } of ancestorsOf(run, parts)) {
-    for (let to = parent.forkedTo; to?.workflowId === parent.workflowId; ) {
+    for (let to = parent.forkedTo; to?.workflowId === parent.workflowId;) {
       const fork = parts.applyLoop.machine.findRun(to.workflowId, to.runNumber);
       const isKept = fork !== undefined && !hasRestarted(fork, child, parts);
       if (!isKept || !(await takesOver(fork, key, parts))) {
@@ -190,8 +190,8 @@ export async function checkOtherForks(run: RunView, parts: HistoryParts): Promis
     to?.workflowId === workflowId && to.runNumber > run.runNumber;
   if (applyLoop.machine.isNewest(run)) return;
   const forks = new Set<number>();
-  for (let source: RunView | undefined = run; source !== undefined; ) {
-    for (let to = source.forkedTo; isLater(to); ) {
+  for (let source: RunView | undefined = run; source !== undefined;) {
+    for (let to = source.forkedTo; isLater(to);) {
       const fork = applyLoop.machine.findRun(workflowId, to.runNumber);
       if (fork === undefined || (await hadEffect(asReplaced(fork, parts), parts))) {
         const unclear = `run ${to.runNumber} has resumed it`;

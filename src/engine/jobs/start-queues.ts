@@ -463,7 +463,7 @@ export class StartQueues {
   #onTimer(): void {
     this.#disarm();
     const now = this.#options.machineTimeNow();
-    for (let at = this.#delayed.lowest ?? Infinity; at <= now; ) {
+    for (let at = this.#delayed.lowest ?? Infinity; at <= now;) {
       const run = this.#delayed.take();
       if (run !== undefined) this.#dueAt(run, at);
       at = this.#delayed.lowest ?? Infinity;

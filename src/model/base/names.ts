@@ -154,13 +154,7 @@ export const APPROVAL_SIGNAL_QUERY = "$approvalSignal";
 
 /** The status of a run. */
 export type RunStatusName =
-  | "running"
-  | "completed"
-  | "failed"
-  | "cancelled"
-  | "terminated"
-  | "timedOut"
-  | "continuedAsNew";
+  "running" | "completed" | "failed" | "cancelled" | "terminated" | "timedOut" | "continuedAsNew";
 
 /**
  * Matches the keys with which a graph waits for its nodes or their `canStart`. Descriptions hide

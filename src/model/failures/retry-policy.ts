@@ -79,11 +79,7 @@ export interface ResolvedRetryPolicy {
 
 /** Why a step is not retried. */
 export type RetryEnd =
-  | "maximumAttempts"
-  | "maximumDuration"
-  | "nonRetryableErrors"
-  | "shouldRetry"
-  | "shouldRetryThrew";
+  "maximumAttempts" | "maximumDuration" | "nonRetryableErrors" | "shouldRetry" | "shouldRetryThrew";
 
 /** The decision after a failed attempt. */
 export type RetryDecision =

@@ -311,7 +311,7 @@ export class Archiver implements Archive {
   }
 
   async #move(keys: readonly string[], term: Term): Promise<void> {
-    for (let next = 0; next < keys.length; ) {
+    for (let next = 0; next < keys.length;) {
       const batch: Batch = { runs: [], parts: [] };
       for (
         let [events, bytes] = [0, 0];
@@ -362,7 +362,7 @@ export class Archiver implements Archive {
     const set = attributesOf(applyLoop.overlay, run).filter(({ value }) => value !== null);
     const attributes = Object.fromEntries(set.map(({ name, value }) => [name, value]));
     const parts: CopiedPart[] = [];
-    for (let fromSeq = 0; fromSeq < run.historyLength; ) {
+    for (let fromSeq = 0; fromSeq < run.historyLength;) {
       if (fromSeq > 0) {
         await this.#insert(batch, term);
         const current = this.#movable(runKey(run), term);
@@ -395,7 +395,7 @@ export class Archiver implements Archive {
     const end = Math.min(run.historyLength, fromSeq + PART.events);
     if (run.isPacked) return { events: rowAt(end - 1), throughSeq: end - 1 };
     const rows: Uint8Array[] = [];
-    for (let bytes = 0; bytes < PART.bytes && fromSeq + rows.length < end; ) {
+    for (let bytes = 0; bytes < PART.bytes && fromSeq + rows.length < end;) {
       const row = rowAt(fromSeq + rows.length);
       rows.push(row);
       bytes += row.length;

@@ -483,7 +483,7 @@ export class InboxTable {
    */
   async wakeFirsts(): Promise<LockedRow[]> {
     const locked: LockedRow[] = [];
-    for (let key: string | null = ""; key !== null; ) {
+    for (let key: string | null = ""; key !== null;) {
       const answer: (LockedRow & { lastKey: string | null })[] = await this.query(WAKE_FIRSTS, [
         key,
       ]);
@@ -498,7 +498,7 @@ export class InboxTable {
     rows: keyof typeof WINDOW_ENDS,
     [afterId, throughId]: Window = [0, Number.MAX_SAFE_INTEGER],
   ): AsyncGenerator<Window> {
-    for (let from = afterId; ; ) {
+    for (let from = afterId; ;) {
       const [full] = await this.query<{ endId: number }>(WINDOW_ENDS[rows], [from, throughId]);
       yield [from, full?.endId ?? throughId];
       if (full === undefined) return;

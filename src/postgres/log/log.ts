@@ -573,7 +573,7 @@ export class PostgresLog implements ReplicatedLog {
  * @throws {DatabaseLostCommitsError} for a gap.
  */
 export async function* readEntries(database: Database, after: number): AsyncGenerator<Entry> {
-  for (let [index, end] = [after, Infinity]; index < end; ) {
+  for (let [index, end] = [after, Infinity]; index < end;) {
     const [first, ...rows] = await readFrom(database, index);
     if (first.idx !== index) {
       const reason = `entry ${index} was trimmed while it was read. Stop the nodes, or try again`;

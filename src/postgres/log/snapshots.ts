@@ -85,7 +85,7 @@ export async function readSnapshot(
   if (found === undefined) return null;
   const { snapshot: id, idx, term, hash } = found;
   async function* parts(): AsyncGenerator<Uint8Array> {
-    for (let part = 0; ; ) {
+    for (let part = 0; ;) {
       const rows = await database.readBinary(PARTS, [id, part], { bytes: BINARY.bytea });
       if (rows.length === 0) break;
       for (const { bytes } of rows) yield bytes;
@@ -117,7 +117,7 @@ export async function writeSnapshot(
 }
 
 async function* allRows(view: StateReader): Pages {
-  for (let [gte, pages] = ["", SCAN_PAGES]; pages === SCAN_PAGES; ) {
+  for (let [gte, pages] = ["", SCAN_PAGES]; pages === SCAN_PAGES;) {
     pages = 0;
     for await (const page of view.scan({ gte, lt: "\u{10ffff}" })) {
       yield page;

@@ -459,7 +459,7 @@ export class SnapshotReceiver {
     let iterator: AsyncIterator<Uint8Array> | null = null;
     try {
       iterator = chunks(incoming.next)[Symbol.asyncIterator]();
-      for (let isLast = false; !isLast; ) {
+      for (let isLast = false; !isLast;) {
         const { value, done } = await this.#unlessAbandoned(incoming, iterator.next());
         if (done === true) throw this.#failed("it ended before its last chunk");
         isLast = await this.#takeChunk(incoming, value);

@@ -205,7 +205,7 @@ export class BackupReader {
   /** Returns the next bytes; fewer at the end of the source. */
   async #read(length: number): Promise<Buffer> {
     const parts: Uint8Array[] = [];
-    for (let missing = length; missing > 0; ) {
+    for (let missing = length; missing > 0;) {
       if (this.#unread.length === 0) {
         const next = await this.#source.next();
         if (next.done === true) break;

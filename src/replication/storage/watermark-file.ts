@@ -248,7 +248,7 @@ export class WatermarkOnDisk implements WatermarkFile {
  * one is complete.
  */
 async function writeAll(file: OpenFile, bytes: Uint8Array, at: number): Promise<void> {
-  for (let done = 0; done < bytes.length; ) {
+  for (let done = 0; done < bytes.length;) {
     const bytesWritten = await file.write(bytes.subarray(done), at + done);
     if (bytesWritten === 0) throw new Error("no bytes could be written to the file");
     done += bytesWritten;

@@ -144,7 +144,7 @@ export class ServedNode {
     const { calls } = this.core.group;
     const bounds = { ...this.bounds(), isLocal: true };
     let firstRunId: Uint8Array | undefined;
-    for (let next = from; next < end; ) {
+    for (let next = from; next < end;) {
       const request = { from: next, wait: false };
       const { events, runId } = await calls.events({ workflowId, runNumber }, request, bounds);
       firstRunId ??= runId;

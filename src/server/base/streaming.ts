@@ -127,7 +127,7 @@ export async function jsonResponse<T>(
   const pieces = objectText(fields, view);
   const nextChunk = async (): Promise<Buffer> => {
     const chunk: Uint8Array[] = [];
-    for (let bytes = 0; bytes < CHUNK_BYTES; ) {
+    for (let bytes = 0; bytes < CHUNK_BYTES;) {
       const { done, value } = await pieces.next();
       if (done === true) break;
       const piece = typeof value === "string" ? Buffer.from(value) : value;

@@ -9,8 +9,7 @@ const SIZE = /^([\d._,]+)\s*(?:b|([kmg])(i|ib|b))$/i;
 
 /** A number of bytes, or a text such as `"8MiB"` or `"500 kB"`. */
 export type ByteSize =
-  | number
-  | `${number}${"" | " "}${"B" | "kB" | "MB" | "GB" | "KiB" | "MiB" | "GiB"}`;
+  number | `${number}${"" | " "}${"B" | "kB" | "MB" | "GB" | "KiB" | "MiB" | "GiB"}`;
 
 /** Splits the text of a size. `digits` is empty if it is none. */
 export function sizeParts(text: string): { digits: string; unitBytes: number } {

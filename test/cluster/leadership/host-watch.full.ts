@@ -196,7 +196,7 @@ describe.each(some([1, 2, 3], 1))("an unresponsive host (SEED=%d)", (seed) => {
     const received = new Set<boolean | null>();
     for (let times = 0; times < 5; times += 1) {
       for (const id of IDS) at.host(id).silent();
-      for (const end = at.now + TIMEOUT_MS; at.now < end; ) {
+      for (const end = at.now + TIMEOUT_MS; at.now < end;) {
         await at.advance(20);
         for (const word of Object.values(at.known(leader))) received.add(word);
       }

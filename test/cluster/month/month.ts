@@ -174,7 +174,7 @@ class Month {
   async #expectRetained(day: number): Promise<void> {
     const { at } = this;
     const listed: RunSummary[] = [];
-    for (let cursor: string | null | undefined; cursor !== null; ) {
+    for (let cursor: string | null | undefined; cursor !== null;) {
       const page = await at.listRuns({}, { cursor });
       listed.push(...page.runs);
       cursor = page.nextCursor;

@@ -213,8 +213,8 @@ describe("delivery", () => {
           for (const { bytes } of node.disk.entries.slice(0, -1)) follower.log.append(bytes, null);
           await follower.advance(50);
           expect(traces).toHaveLength(2);
-          // Branches that lost a race may continue after the return, but not on a node whose run has
-          // ended.
+          // Branches that lost a race may continue after the return, but not on a node whose run
+          // has ended.
           const [ours = [], theirs = []] = traces;
           expect(ours.length).toBeGreaterThanOrEqual(result.length);
           expect(theirs.slice(0, result.length)).toEqual(ours.slice(0, result.length));

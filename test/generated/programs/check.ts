@@ -41,7 +41,7 @@ export async function shrink(program: Program, nodes: number, check: string): Pr
   let least = program;
   // After a success it goes on at the same position, because the candidates before it have mostly
   // failed already.
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const candidates = [...smaller(least)] as Program[];
     const order = [...candidates.keys()].map((offset) => (at + offset) % candidates.length);
     const before = least;

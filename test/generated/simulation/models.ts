@@ -26,8 +26,7 @@ export const registerModel: Model<RegisterInput, number, number> = {
 };
 
 export type CounterInput =
-  | { readonly type: "read" }
-  | { readonly type: "add"; readonly amount: number };
+  { readonly type: "read" } | { readonly type: "add"; readonly amount: number };
 
 /** A counter that begins with 0. Both operations give its value after them. */
 export const counterModel: Model<CounterInput, number, number> = {
@@ -40,8 +39,7 @@ export const counterModel: Model<CounterInput, number, number> = {
 };
 
 export type ListInput =
-  | { readonly type: "read" }
-  | { readonly type: "append"; readonly value: number };
+  { readonly type: "read" } | { readonly type: "append"; readonly value: number };
 
 /** An append-only list. Reads give all of it; an append gives nothing, as an empty list. */
 export const listModel: Model<ListInput, readonly number[], readonly number[]> = {

@@ -210,7 +210,7 @@ async function survive(server: PostgresServer, url = server.url()): Promise<void
         nodes.splice(at, 1);
         nodes.push(await openNode());
       }
-      for (const left = Object.values(mischiefOf(deployment, random, round)); left.length > 0; ) {
+      for (const left = Object.values(mischiefOf(deployment, random, round)); left.length > 0;) {
         await expect.poll(written, POLL).toBeGreaterThan((await written()) + 40);
         await left.splice(random.below(left.length), 1)[0]();
       }

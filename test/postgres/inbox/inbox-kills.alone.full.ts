@@ -55,7 +55,7 @@ async function write(url: string, writer: number, count: number, random: SeededR
   const tx = new Client(url).on("error", () => {});
   await tx.connect();
   await using _ = { [Symbol.asyncDispose]: () => tx.end() };
-  for (let left = count; left > 0; ) {
+  for (let left = count; left > 0;) {
     await tx.query("begin");
     const inserted = await insertSome(tx, writer, random);
     const commits = random.below(5) > 0;

@@ -100,7 +100,7 @@ test("all runs are counted, and paging returns each of them once", async () => {
   expect(await runtime.countRuns(both)).toBe(1000);
   const seen = new Set<string>();
   let listed = 0;
-  for (let cursor: string | null | undefined; cursor !== null; ) {
+  for (let cursor: string | null | undefined; cursor !== null;) {
     const page = await runtime.listRuns(
       { workflowId: { prefix: "order-" } },
       { limit: 1000, cursor },

@@ -190,7 +190,7 @@ test("turnTimeout: a turn that returns late is reported, but its run is not bloc
   };
   const logger = { debug() {}, info() {}, warn: write, error: write, child: () => logger };
   const spin = (ms: number): void => {
-    for (const until = performance.now() + ms; performance.now() < until; );
+    for (const until = performance.now() + ms; performance.now() < until;);
   };
   const slow = defineWorkflow({ name: "slow", version: 1 }, async (ctx, inStep: boolean) => {
     if (inStep) return ctx.step("slow", () => spin(1200));
@@ -364,7 +364,7 @@ describe("unwritable guard files do not stop the node", () => {
       // The thread has written it down; a while later it has said so, or in one of the turns that
       // follow.
       while (readFileSync(join(dataDir, "SUSPECTS"), "utf8") === before);
-      for (const until = performance.now() + 300; performance.now() < until; );
+      for (const until = performance.now() + 300; performance.now() < until;);
       await ctx.sleep(1);
       return "done";
     });

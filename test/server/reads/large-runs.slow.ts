@@ -61,7 +61,7 @@ afterAll(() => served[Symbol.asyncDispose]());
 
 async function pagesOf(query: string): Promise<(readonly HistoryEventAnswer[])[]> {
   const pages: (readonly HistoryEventAnswer[])[] = [];
-  for (let from: number | null = 0; from !== null; ) {
+  for (let from: number | null = 0; from !== null;) {
     const { body } = await served.get<HistoryAnswer>(`/runs/large/history?from=${from}&${query}`);
     const page: HistoryAnswer = body;
     pages.push(page.events);

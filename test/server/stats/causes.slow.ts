@@ -46,7 +46,7 @@ async function causesOf(served: Served): Promise<readonly CauseAnswer[]> {
 
 async function idsOf(served: Served, query: string): Promise<string[]> {
   const ids: string[] = [];
-  for (let cursor: string | null = ""; cursor !== null; ) {
+  for (let cursor: string | null = ""; cursor !== null;) {
     const path: string = `/runs?${query}&limit=2${cursor && `&cursor=${cursor}`}`;
     const { body } = await served.get<RunsAnswer>(path);
     ids.push(...body.runs.map(({ workflowId }) => workflowId));

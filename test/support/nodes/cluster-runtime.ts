@@ -244,11 +244,11 @@ export class ClusterRuntime extends TestCluster {
     const { clock, nodes } = this.cluster;
     const { calls } = nodes.core(nodeId).group;
     const node = nodes.node(nodeId);
-    for (let cursor: string | undefined; ; ) {
+    for (let cursor: string | undefined; ;) {
       const { runs, nextCursor } = await node.listRuns({}, { cursor });
       for (const { workflowId, runNumber, status } of runs) {
         const parts: string[] = [status];
-        for (let from = 0; ; ) {
+        for (let from = 0; ;) {
           const request = { from, wait: false };
           // Only this loop is waiting, so time would otherwise jump past its calls.
           clock.touch();

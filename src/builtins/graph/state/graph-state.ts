@@ -167,8 +167,7 @@ export function copyValue(value: unknown, field: string): unknown {
 
 /** One change: a path of keys and the new value. Without a value the key is removed. */
 export type Change =
-  | readonly [path: readonly string[]]
-  | readonly [path: readonly string[], value: unknown];
+  readonly [path: readonly string[]] | readonly [path: readonly string[], value: unknown];
 
 type Plain = Readonly<Record<string, unknown>>;
 

@@ -25,12 +25,7 @@ import { invariant } from "../../../util/base/assert.ts";
  * - `live`: this node leads and dispatches its operations.
  */
 export type ProgressState =
-  | "evicted"
-  | "backlog"
-  | "hydrating"
-  | "following"
-  | "catchingUp"
-  | "live";
+  "evicted" | "backlog" | "hydrating" | "following" | "catchingUp" | "live";
 
 /** The state of one active run on this node. */
 export class RunProgress {

@@ -98,8 +98,7 @@ const PREFIX = "patch:";
  * marker, or "". `isSync` says that `ctx.isPatched` wrote it, which MarkerOrder needs to know.
  */
 export type Answer =
-  | boolean
-  | { readonly next: string; readonly isSync?: true; readonly refusal?: SizeRefusal };
+  boolean | { readonly next: string; readonly isSync?: true; readonly refusal?: SizeRefusal };
 
 /**
  * The sizes in the leader's PayloadTooLargeError. They are recorded so that every node throws the

@@ -85,11 +85,7 @@ export const CALL_KINDS: readonly RequestKind[] = [
 
 /** Outcome of a start call. Stored under its request id, and returned again for a retry. */
 export type StartOutcome =
-  | "started"
-  | "existing"
-  | "alreadyRunning"
-  | "alreadyClosed"
-  | "idConflict";
+  "started" | "existing" | "alreadyRunning" | "alreadyClosed" | "idConflict";
 
 /**
  * Outcome of any other call. `repeated`: a second cancel of a run, or a second settlement of a
@@ -97,13 +93,7 @@ export type StartOutcome =
  * `closing`: the run is about to end.
  */
 export type CallOutcome =
-  | "done"
-  | "notFound"
-  | "closed"
-  | "historyLimit"
-  | "repeated"
-  | "otherWorkflow"
-  | "closing";
+  "done" | "notFound" | "closed" | "historyLimit" | "repeated" | "otherWorkflow" | "closing";
 
 /** The kind of call that a request was. */
 export type RequestKind =

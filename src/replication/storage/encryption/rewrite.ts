@@ -92,7 +92,7 @@ export class Rewrite {
 
   async #rewriteRows(): Promise<void> {
     const { backend, cipher, scheduler } = this.#options;
-    for (let { gte } = GROUPS_RANGE; ; ) {
+    for (let { gte } = GROUPS_RANGE; ;) {
       const startedAt = scheduler.now();
       const outdated: string[] = [];
       let bytes = 0;

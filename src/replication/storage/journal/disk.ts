@@ -345,7 +345,7 @@ async function createZeroed(path: string, bytes: number): Promise<void> {
   const zeros = new Uint8Array(Math.min(FILL_BYTES, bytes));
   const file = await open(path, "w");
   try {
-    for (let done = 0; done < bytes; ) {
+    for (let done = 0; done < bytes;) {
       const length = Math.min(zeros.length, bytes - done);
       done += await file.write(zeros.subarray(0, length), done);
     }

@@ -336,7 +336,7 @@ export async function visitTableRows(
     if (!isFooter(footer)) return false;
     for (const handle of handlesOf(await readBlock(file, readFooter(footer).index, size))) {
       const reader = readEntries(await readBlock(file, handle, size));
-      for (let key = Buffer.alloc(0); !reader.isAtEnd; ) {
+      for (let key = Buffer.alloc(0); !reader.isAtEnd;) {
         const [shared, added, valueBytes] = [reader.varint(), reader.varint(), reader.varint()];
         key = Buffer.concat([key.subarray(0, shared), reader.take(added)]);
         visit(key.toString("utf8", 0, key.length - KEY_SUFFIX_BYTES), reader.take(valueBytes));

@@ -90,7 +90,7 @@ export function describeRole(role: Role): string {
 /** Go's %q of bytes. */
 export function quote(data: Uint8Array): string {
   let text = "";
-  for (let at = 0; at < data.length; ) {
+  for (let at = 0; at < data.length;) {
     const { char, length } = decodeChar(data, at);
     text += char === null ? `\\x${hex(data[at] ?? 0)}` : escapeChar(char);
     at += length;

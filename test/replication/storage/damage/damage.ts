@@ -185,7 +185,7 @@ export function bytesIn(files: Files, name: string): Buffer {
 /** Bytes of physical records of a LevelDB log: where each begins and how long its payload is. */
 export function recordsOf(file: Buffer): { at: number; length: number }[] {
   const records: { at: number; length: number }[] = [];
-  for (let at = 0; at + 7 <= file.length; ) {
+  for (let at = 0; at + 7 <= file.length;) {
     if (32768 - (at % 32768) < 7) {
       at += 32768 - (at % 32768);
       continue;

@@ -25,7 +25,7 @@ export interface Frame {
 /** Returns the frames of a file, up to the first position without a valid one. */
 export function framesOf(bytes: Uint8Array, file: number): Frame[] {
   const frames: Frame[] = [];
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const found = readFrame(bytes, { file, at });
     if (found === null) return frames;
     frames.push({ at, end: found.end, number: found.number });

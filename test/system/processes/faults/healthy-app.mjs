@@ -54,7 +54,7 @@ const functions = {
 
   async render(ctx, { busyMs, nodeId }) {
     const compute = () => {
-      for (const end = performance.now() + busyMs; performance.now() < end; );
+      for (const end = performance.now() + busyMs; performance.now() < end;);
       return "rendered";
     };
     const runOn = { label: `node:${nodeId}` };

@@ -52,7 +52,7 @@ const COMMANDS = {
    * will.
    */
   async resting() {
-    for (let busyShare = 1; busyShare > 0.2; ) {
+    for (let busyShare = 1; busyShare > 0.2;) {
       const before = performance.eventLoopUtilization();
       await new Promise((resolve) => setTimeout(resolve, 1000));
       busyShare = performance.eventLoopUtilization(before).utilization;

@@ -78,7 +78,7 @@ describeModes(MODES, (mode, test) => {
     ).toEqual(["old-11", "old-10", "old-1"]);
     for (const expected of [old, { attributes: { total: { from: 3, below: 9 } } }]) {
       const all: RunSummary[] = [];
-      for (let next: string | null | undefined; next !== null; ) {
+      for (let next: string | null | undefined; next !== null;) {
         const page = await runtime.listRuns(expected, { limit: 1000, cursor: next });
         all.push(...page.runs);
         next = page.nextCursor;
