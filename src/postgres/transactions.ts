@@ -170,8 +170,7 @@ export function transactions<C>(pool: Pool<C>, options?: TransactionOptions): Tr
     if (!step?.activeRun) refuse("step", "the context that ctx.step passes", describeValue(step));
     if (started.has(step)) refuse("the transaction", "the only one of its step", "a second one");
     started.add(step);
-    let settled = ignore;
-    const known = new Promise<void>((resolve) => (settled = resolve));
+    const { promise: known, resolve: settled } = Promise.withResolvers<void>();
     const committing = (): void => step.committing(known);
     const commit: Work = async (client) => {
       if (!hasTable) await ensureTable(client, schema);

@@ -10,7 +10,6 @@ import { RemoteService } from "../../src/client/remote-service.ts";
 import type { CausesAnswer } from "../../src/http-api/answers.ts";
 import { ROUTES } from "../../src/server/routes/routes.ts";
 import { ClientRuntime, type Fetch } from "../support/nodes/client-runtime.ts";
-import { collect } from "../support/promises.ts";
 
 const open = defineWorkflow(
   {
@@ -138,7 +137,7 @@ async function replaceRun(workflowId: string): Promise<void> {
   });
 }
 const all = async <T>(items: AsyncIterable<T>): Promise<T[]> => {
-  return collect(items);
+  return Array.fromAsync(items);
 };
 const promiseOf = (id: string): Promise<string> => node.getRun(open, id).query("promise");
 const isPaused = async (id: string): Promise<boolean> =>

@@ -8,7 +8,7 @@ import { connect } from "raftwork/client";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { newToken } from "../../src/server/access/tokens.ts";
 import { temporaryDirectory } from "../support/processes/directories.ts";
-import { deferred, errorOf } from "../support/promises.ts";
+import { errorOf } from "../support/promises.ts";
 import { inSpan, pathsOf, registerSdk } from "../support/spans.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { double, ending, type Fetch, list, numbers, openNode, warmClient } from "./sharing.ts";
@@ -445,7 +445,7 @@ describe("when a shared request fails", () => {
     "with %d, no later call to a run overtakes its calls",
     async (status) => {
       const node = await openNode();
-      const refusal = deferred();
+      const refusal = Promise.withResolvers<void>();
       const { client, paths } = await warmClient(node.url, {
         fetch: (url, init) =>
           isShared(url)

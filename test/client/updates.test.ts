@@ -6,7 +6,6 @@ import { defineWorkflow } from "raftwork";
 import { expect, test } from "vitest";
 import { openServed } from "../server/support/served.ts";
 import { ClientRuntime } from "../support/nodes/client-runtime.ts";
-import { deferred } from "../support/promises.ts";
 
 function fail(): never {
   throw new RangeError("no");
@@ -48,7 +47,7 @@ test("only an update with a slow handler takes a second request, which may outla
 });
 
 test("a server that closes during the wait reports that the update was accepted", async () => {
-  const handled = deferred();
+  const handled = Promise.withResolvers<void>();
   const held = defineWorkflow({ name: "held", version: 1 }, async (ctx) => {
     ctx.onUpdate("slow", {
       handle: async (own) => {

@@ -7,7 +7,6 @@ import type { ShownEvent } from "../../src/display/events.ts";
 import { LANES_MAX } from "../../src/display/lanes.ts";
 import { type Timeline, timelineOf } from "../../src/display/timeline.ts";
 import { bandAt } from "../../src/display/variables.ts";
-import { collect } from "../support/promises.ts";
 
 type Loose = Omit<ShownEvent, "index" | "key" | "type"> & { type?: string; key?: string | null };
 
@@ -76,7 +75,7 @@ describe("rows", () => {
     const run = await runtime.startWorkflow(order, undefined, { workflowId: "o-1" });
     await runtime.sleep("3h");
     const { startedAt, closedAt, pendingOperations } = await run.describe();
-    const events = await collect(run.history());
+    const events = await Array.fromAsync(run.history());
 
     const source = { startedAt, closedAt, events, pendingOperations };
     const { rows, variables } = timelineOf(source, runtime.now());

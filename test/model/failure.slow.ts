@@ -16,18 +16,6 @@ import {
 import { decodePayload } from "../../src/model/values/payload-codec.ts";
 import { cases } from "../support/suite.ts";
 
-/**
- * The error of `using` when both the block and the disposal throw. Before Node.js 24, an imitation.
- */
-function suppressedError(error: unknown, suppressed: unknown): Error {
-  if (typeof SuppressedError === "function") return new SuppressedError(error, suppressed, "both");
-  return Object.defineProperties(new Error("both"), {
-    name: { value: "SuppressedError" },
-    error: { value: error },
-    suppressed: { value: suppressed },
-  });
-}
-
 class CardDeclined extends Error {
   override readonly name = "CardDeclined";
   readonly code = 402;
@@ -99,7 +87,7 @@ describe("an error is restored", () => {
 
   test("with both errors of a SuppressedError, whether it is thrown or in a value", () => {
     const [closing, working] = [new TypeError("closing"), new RangeError("working")];
-    const error = suppressedError(closing, suppressedError("text", working));
+    const error = new SuppressedError(closing, new SuppressedError("text", working));
     const both = {
       name: "SuppressedError",
       error: closing,

@@ -5,7 +5,7 @@
 import { type AnyWorkflow, defineWorkflow, NonDeterminismError } from "raftwork";
 import { recordHistory, replayHistory, TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
-import { collect, errorOf } from "../support/promises.ts";
+import { errorOf } from "../support/promises.ts";
 
 interface Variant {
   /** Name of the first step. */
@@ -60,7 +60,7 @@ describe("replayHistory", () => {
     expect(await replayHistory(order(), run.history())).toEqual({ events: 6, mismatches: [] });
     await run.signal("approved", true);
     await run.waitForCompletion();
-    const events = await collect(run.history());
+    const events = await Array.fromAsync(run.history());
     expect(await replayHistory(order(), events)).toEqual({ events: 7, mismatches: [] });
     const text = await recordHistory(events);
     expect(await replayHistory(order(), text)).toEqual({ events: 7, mismatches: [] });

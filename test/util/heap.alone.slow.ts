@@ -35,11 +35,10 @@ test("the heap of a worker thread has the size in its resource limits", async ()
 });
 
 test("a percentage overrides the size", async () => {
-  // Node.js 20 does not know the flag, so it is added after the start.
-  const source = `process.execArgv.unshift("--max-old-space-size-percentage=0.5"); ${PRINT}`;
+  const flags = ["--max-old-space-size-percentage=0.5", "--max-old-space-size=8192"];
   const memoryBytes = Math.min(process.constrainedMemory() || Infinity, totalmem());
   const expected = Math.min(memoryBytes / 200 / 2 ** 20, 8192);
-  expect(await mebibytes(["--max-old-space-size=8192"], "", source)).toBeCloseTo(expected, 0);
+  expect(await mebibytes(flags)).toBeCloseTo(expected, 0);
 });
 
 test.each([[[]], [["--max-old-space-size=0"]]])("the default is V8's limit: %j", async (flags) => {

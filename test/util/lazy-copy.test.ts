@@ -36,7 +36,12 @@ const OPERATIONS = {
   iterate: (at) => [...at],
   concat: (at) => [0].concat(at),
   spread: (at) => ({ ...at }),
-  log: (at) => inspect(at, { depth: null }),
+  // Node.js prints a proxy as `Proxy(…)`. No other text here has parentheses.
+  log: (at) =>
+    inspect(at, { depth: null, compact: true, breakLength: Infinity }).replaceAll(
+      /Proxy\(|\)/g,
+      "",
+    ),
   clone: (at) => structuredClone(at),
 };
 

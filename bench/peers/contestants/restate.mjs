@@ -11,12 +11,6 @@ import { text } from "node:stream/consumers";
 import { pinned, retry, startServer } from "../servers.mjs";
 import { checksum, STEPS, step } from "../workloads.mjs";
 
-// The SDK needs this function of Node.js 22.
-Promise.withResolvers ??= () => {
-  const resolvers = {};
-  const promise = new Promise((resolve, reject) => Object.assign(resolvers, { resolve, reject }));
-  return { promise, ...resolvers };
-};
 // The SDK reads this when it loads. By default it logs two lines for each run.
 process.env.RESTATE_LOGGING = "WARN";
 const restate = await import("@restatedev/restate-sdk");

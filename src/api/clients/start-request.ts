@@ -10,7 +10,6 @@ import type { QueueEntry } from "../../model/commands/command.ts";
 import type { Attribute } from "../../model/state/attribute.ts";
 import { searchableOf } from "../../model/state/attribute-checks.ts";
 import { encodeChecked } from "../../model/values/payload-codec.ts";
-import { allowManyListeners } from "../../util/system/abort-signal.ts";
 import { type Duration, parseDuration, parseTimeLeft } from "../../util/text/duration.ts";
 import type { Metadata } from "../descriptions/description.ts";
 import { describeValue, NO_OPTIONS, oneOf, optionsObject } from "../options.ts";
@@ -417,12 +416,7 @@ export function checkedSignal(
   field: string,
   signal: AbortSignal | undefined,
 ): AbortSignal | undefined {
-  if (signal === undefined) return signal;
-  if (signal instanceof AbortSignal) {
-    // Every call in flight adds a listener.
-    allowManyListeners(signal);
-    return signal;
-  }
+  if (signal === undefined || signal instanceof AbortSignal) return signal;
   throw new InvalidArgumentError({ field, expected: "an AbortSignal", found: typeof signal });
 }
 

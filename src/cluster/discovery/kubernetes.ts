@@ -293,7 +293,7 @@ async function loadClient(): Promise<ClientLibrary> {
   try {
     return (await importModule(name)) as ClientLibrary;
   } catch (cause) {
-    const message = `cluster.discovery of type "kubernetes" needs the package ${name}, which could not be loaded. Run npm install ${name} (before Node.js 22.19, ${name}@1)`;
+    const message = `cluster.discovery of type "kubernetes" needs the package ${name}, which could not be loaded. Run npm install ${name}`;
     throw new InvalidArgumentError({ field: "cluster.discovery", message }, { cause });
   }
 }

@@ -6,7 +6,6 @@
  * AddressBook holds the addresses, MissingMembers warns about unreachable members, and PeersFile
  * stores the addresses across restarts.
  */
-import { setMaxListeners } from "node:events";
 import { PeerUnreachableError } from "../../errors/index.ts";
 import { nameProblem } from "../../model/base/names.ts";
 import type { HintFile } from "../../replication/storage/table/key-value-store.ts";
@@ -75,8 +74,6 @@ export class Gossip {
     this.#options = options;
     this.#missing = new MissingMembers(options);
     this.#warnings = new OnceWarnings(options.logger);
-    // Each hello in flight adds a listener. The address book bounds their number.
-    setMaxListeners(0, this.#stopping.signal);
   }
 
   start(): void {

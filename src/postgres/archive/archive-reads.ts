@@ -40,13 +40,11 @@ export class ArchiveReads {
     const key = `${runKey(part.run)} ${part.hash.join()}`;
     const other = this.#waiting.get(key);
     if (other !== undefined) return other.events;
-    let settle: Read["settle"] = () => {};
-    const events = new Promise<Uint8Array | undefined>((resolve) => (settle = resolve)).then(
-      (found) => {
-        if (this.#isClosed) throw new RuntimeClosedError();
-        return checkPart(part, found);
-      },
-    );
+    const { promise, resolve: settle } = Promise.withResolvers<Uint8Array | undefined>();
+    const events = promise.then((found) => {
+      if (this.#isClosed) throw new RuntimeClosedError();
+      return checkPart(part, found);
+    });
     this.#waiting.set(key, { ...part, key, events, settle });
     this.#job.wake();
     return events;

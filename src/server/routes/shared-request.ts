@@ -17,7 +17,6 @@ import {
   type SharedCall,
 } from "../../http-api/shared-request.ts";
 import { recordOf } from "../../http-api/start-body.ts";
-import { allowManyListeners } from "../../util/system/abort-signal.ts";
 import { briefResponse } from "../base/streaming.ts";
 import { type Route, type RouteCall, route, type SharedResponse } from "./base/route.ts";
 
@@ -133,7 +132,6 @@ class Answers implements SharedResponse {
     if (this.#waits === null) {
       const waits = (this.#waits = new AbortController());
       const { abortSignal } = this.#call;
-      allowManyListeners(waits.signal);
       if (abortSignal.aborted) waits.abort(abortSignal.reason);
       abortSignal.addEventListener("abort", () => waits.abort(abortSignal.reason));
     }

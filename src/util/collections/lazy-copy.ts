@@ -46,7 +46,6 @@ export class CopyBudget {
 }
 
 const HANDLER = Symbol("lazy copy");
-const NO_TRAPS = {};
 let areClonesWrapped = false;
 
 /**
@@ -74,10 +73,9 @@ export function lazyCopy(
   if (!areClonesWrapped) wrapClones();
   const target = (Array.isArray(source) ? [] : {}) as Container;
   const handler = new Handler(source as Container, target, copy, isFrozen);
-  // `console.log` bypasses the traps of all proxies in Node 26, and of the outermost one up to
-  // Node 24. `console.dir` ignores the hook.
+  // `console.log` bypasses the traps of a proxy. `console.dir` also ignores this hook.
   target[inspect.custom] = () => handler.filled();
-  return (handler.proxy = new Proxy(new Proxy(target, handler), NO_TRAPS));
+  return (handler.proxy = new Proxy(target, handler));
 }
 
 /** Copies one level. */

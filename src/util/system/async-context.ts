@@ -11,8 +11,8 @@ import { AsyncResource } from "node:async_hooks";
 
 const TYPE = "raftwork";
 /**
- * Descriptions of the symbols under which a resource has its stores: up to Node 22, and from
- * Node 24.
+ * Descriptions of the symbols under which a resource has its stores: with
+ * `--no-async-context-frame`, and without it.
  */
 const STORE_KEYS = new Set<string | undefined>(["kResourceStore", "context_frame"]);
 
@@ -28,8 +28,8 @@ for (const key of Object.getOwnPropertySymbols(root)) {
 export const position = { isAtRoot: false, isWorkflowCode: false };
 
 /**
- * Calls the engine's `fn` in the empty context. Not for user code: up to Node 22, `enterWith` would
- * change that context permanently.
+ * Calls the engine's `fn` in the empty context. Not for user code: with `--no-async-context-frame`,
+ * `enterWith` would change that context permanently.
  */
 export function atRoot<T, A>(fn: (argument: A) => T, argument: A): T {
   if (position.isAtRoot) return fn(argument);

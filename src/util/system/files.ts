@@ -3,9 +3,9 @@
  * `node:fs`. Other code renames and removes files through this module too, because Windows needs
  * retries.
  *
- * Node.js 20 aborts the process if a worker is terminated while it starts an operation of
- * `node:fs/promises`, and `process.exit()` terminates all workers. The callback functions do not
- * have that fault.
+ * Node.js has been seen to abort the process (in version 20) if a worker is terminated while it
+ * starts an operation of `node:fs/promises`, and `process.exit()` terminates all workers. The
+ * callback functions do not have that fault.
  */
 import * as fs from "node:fs";
 import { promisify } from "node:util";

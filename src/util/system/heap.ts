@@ -3,8 +3,8 @@
  *
  * A process aborts when its old generation is full. V8 reports only `heap_size_limit`, which adds
  * the young generation. By default that is a small part of the heap, but it does not shrink with
- * `--max-old-space-size`: with 128, `heap_size_limit` is 176 MiB on Node.js 20 and 320 MiB on
- * Node.js 24. So a size that the user has set is read from where the user has set it.
+ * `--max-old-space-size`: with 128, `heap_size_limit` is still 224 MiB. So a size that the user has
+ * set is read from where the user has set it.
  */
 import { totalmem } from "node:os";
 import v8 from "node:v8";

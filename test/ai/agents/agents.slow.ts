@@ -9,7 +9,7 @@ import { durable, type ToolStep } from "raftwork/ai";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { collect, errorOf } from "../../support/promises.ts";
+import { errorOf } from "../../support/promises.ts";
 import { expectWarning } from "../../support/warnings.ts";
 import {
   calls,
@@ -75,7 +75,7 @@ describe.each(MODES)("$name, replay $replay", ({ ai, mock, replay }) => {
     const model = mock(() => says("tea for two"));
     const text = await run(async (ctx) => {
       const answer = streamText({ model: durable(ctx).model(model), prompt: "?" });
-      return collect(answer.textStream);
+      return Array.fromAsync(answer.textStream);
     });
     expect(text).toEqual(["tea for two"]);
     expect(model.doStreamCalls).toHaveLength(1);
@@ -203,7 +203,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     const error = await errorOf(run.waitForCompletion());
     expect(error.message).toContain("status 401");
     expect(model.doGenerateCalls).toHaveLength(1);
-    const events = await collect(run.history());
+    const events = await Array.fromAsync(run.history());
     expect(JSON.stringify(events)).not.toContain("conversation");
     expect(JSON.stringify(events)).toContain("401");
   });

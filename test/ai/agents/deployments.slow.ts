@@ -8,7 +8,6 @@ import { closeToolCalls, type ToolStep } from "raftwork/ai";
 import { scriptedModel, TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { deferred } from "../../support/promises.ts";
 import { IS_FULL } from "../../support/suite.ts";
 import { expectWarning } from "../../support/warnings.ts";
 import { type Agent, chatWorkflow, openChat, recording, stream, support } from "../support/chat.ts";
@@ -62,7 +61,7 @@ describe.each(IS_FULL ? MODES : SDKS)("$name", (sdk) => {
     "a call in flight asks after a new %s, and keeps its idempotency key",
     async (change) => {
       const keys: unknown[] = [];
-      const started = deferred();
+      const started = Promise.withResolvers<void>();
       const execute = (_input: unknown, { idempotencyKey }: ToolStep) => {
         started.resolve();
         return keys.push(idempotencyKey) === 1 ? new Promise(() => {}) : "done";
@@ -88,7 +87,7 @@ describe.each(IS_FULL ? MODES : SDKS)("$name", (sdk) => {
   test.each(["denial", "stop"])(
     "after a %s of its second request, a call that was in flight may have run",
     async (action) => {
-      const started = deferred();
+      const started = Promise.withResolvers<void>();
       const execute = () => new Promise(() => started.resolve());
       const code = (name: string) =>
         having({ refund: { ...recording([], currency(name)), execute } });
@@ -222,7 +221,7 @@ describe.each(IS_FULL ? MODES : SDKS)("$name", (sdk) => {
   );
 
   test("the model learns that a call which was in flight when its tool was removed may have run", async () => {
-    const started = deferred();
+    const started = Promise.withResolvers<void>();
     const execute = () => new Promise(() => started.resolve());
     const { page, deploy } = await openChat(
       sdk,

@@ -4,14 +4,13 @@
  */
 import { scriptedModel } from "raftwork/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { deferred } from "../../support/promises.ts";
 import { openChat, recording, stream, textOf } from "../support/chat.ts";
 import { SDKS } from "../support/sdks.ts";
 
 test.each(SDKS)("a page of $name continues after a partial response", async (sdk) => {
   vi.doMock("ai", () => sdk.ai);
   onTestFinished(() => vi.doUnmock("ai"));
-  const broken = deferred();
+  const broken = Promise.withResolvers<void>();
   async function* parts() {
     yield { type: "text-start", id: "0" };
     yield { type: "text-delta", id: "0", delta: "Hel" };

@@ -7,7 +7,6 @@ import { defineWorkflow, NonRetryableError, StepFailedError } from "raftwork";
 import { approvalResponse, closeToolCalls, uiResponse } from "raftwork/ai";
 import { scriptedModel, TestCluster, TestRuntime } from "raftwork/testing";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { deferred } from "../../support/promises.ts";
 import {
   type Agent,
   chatWorkflow,
@@ -42,7 +41,7 @@ function pausing(first: string, rest: () => Promise<string>) {
 
 describe.each(SDKS)("$name", (sdk) => {
   test("a page that reconnects after the run has ended gets the whole answer, which was stored once without it", async () => {
-    const rest = deferred<string>();
+    const rest = Promise.withResolvers<string>();
     const model = pausing("Tea", () => rest.promise);
     const chat = await openChat(sdk, (ai, generate) =>
       generate({ model: ai.model(model, { stream }) }),
@@ -148,7 +147,7 @@ describe.each(SDKS)("$name", (sdk) => {
   });
 
   test("an approved call that is stopped has an unknown result, and causes no warning", async () => {
-    const [started, result] = [deferred(), deferred<string>()];
+    const [started, result] = [Promise.withResolvers<void>(), Promise.withResolvers<string>()];
     const execute = () => {
       started.resolve();
       return result.promise;
@@ -260,7 +259,7 @@ describe.each(SDKS)("$name", (sdk) => {
   }
 
   test("a fallback model's answer replaces the broken one", async () => {
-    const broken = deferred();
+    const broken = Promise.withResolvers<void>();
     const first = pausing("900", () =>
       broken.promise.then(() => Promise.reject(new Error("overloaded"))),
     );
@@ -311,7 +310,7 @@ describe.each(SDKS)("$name", (sdk) => {
   });
 
   test("two agents on one stream cause one warning, and their words do not mix", async () => {
-    const rest = deferred();
+    const rest = Promise.withResolvers<void>();
     const chat = await openChat(sdk, async (ai, generate) => {
       const agent = (word: string) =>
         generate({

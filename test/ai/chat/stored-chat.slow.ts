@@ -7,7 +7,6 @@ import { defineWorkflow, NonRetryableError } from "raftwork";
 import { type ChatTurn, durable, getChat } from "raftwork/ai";
 import { scriptedModel, TestRuntime } from "raftwork/testing";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { collect } from "../../support/promises.ts";
 import { recordingLogger } from "../../support/recording-logger.ts";
 import { openPage, recording, support, textOf } from "../support/chat.ts";
 import { SDKS } from "../support/sdks.ts";
@@ -109,7 +108,7 @@ describe.each(SDKS)("$name", (sdk) => {
     await sdk.ai.generateText({ model, system: "Be kind.", messages });
     expect(JSON.parse(prompts[1])).toEqual(JSON.parse(prompts[2]));
     for (const run of await runs())
-      expect(JSON.stringify(await collect(run.history())).length).toBeLessThan(5000);
+      expect(JSON.stringify(await Array.fromAsync(run.history())).length).toBeLessThan(5000);
   });
 
   test("stop ends the page's response, and stores the text so far", async () => {

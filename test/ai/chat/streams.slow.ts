@@ -9,7 +9,6 @@ import { durable, uiResponse } from "raftwork/ai";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
-import { deferred } from "../../support/promises.ts";
 import { type Content, calls, DRAW, draws, rounds, SDKS, type Sdk, says } from "../support/sdks.ts";
 
 /** A page with one chat, whose messages come from a run. */
@@ -48,7 +47,7 @@ function textOf({ parts }: UIMessage): string {
 
 /** A promise that a test resolves. */
 function gate(): { readonly opened: Promise<void>; readonly open: () => void } {
-  const { promise: opened, resolve: open } = deferred();
+  const { promise: opened, resolve: open } = Promise.withResolvers<void>();
   return { opened, open };
 }
 

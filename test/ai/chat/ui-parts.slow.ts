@@ -9,7 +9,6 @@ import { durable, uiResponse } from "raftwork/ai";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { collect } from "../../support/promises.ts";
 import { type Content, calls, DRAW, draws, file, SDKS, type Sdk, says } from "../support/sdks.ts";
 
 interface Conversation {
@@ -122,7 +121,7 @@ async function read({ ai }: Sdk, response: Response) {
   const stream = (await transport.reconnectToStream({
     chatId: "chat",
   })) as ReadableStream<UIMessageChunk>;
-  const chunks = await collect(stream);
+  const chunks = await Array.fromAsync(stream);
   let message: UIMessage | undefined;
   const replay = ai.simulateReadableStream({
     chunks,

@@ -6,7 +6,6 @@ import { defineWorkflow } from "raftwork";
 import { type ChatTurn, durable, getChat, uiResponse } from "raftwork/ai";
 import { scriptedModel, TestRuntime } from "raftwork/testing";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { deferred } from "../../support/promises.ts";
 import { openPage, recording, stream, support, textOf } from "../support/chat.ts";
 import { calls, rounds, SDKS, says } from "../support/sdks.ts";
 
@@ -77,7 +76,7 @@ describe.each(SDKS)("$name", (sdk) => {
 
   test("in one response, the user is asked after staff have decided", async () => {
     const { page, staffDecide, pay } = await open(sdk, { mail: ({ amount }) => amount === 50 });
-    const result = deferred<string>();
+    const result = Promise.withResolvers<string>();
     pay.mockReturnValue(result.promise);
     const sent = page.sendMessage({ text: "mail refund" });
     await page.shows("<mail input-available><refund staff>");

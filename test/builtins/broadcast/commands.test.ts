@@ -6,7 +6,6 @@ import { CommandNotHandledError, CommandTimeoutError } from "../../../src/errors
 import { TestRuntime } from "../../../src/testing/test-runtime.ts";
 import { openCluster } from "../../cluster/support/open.ts";
 import { NodeCluster } from "../../support/nodes/cluster.ts";
-import { deferred } from "../../support/promises.ts";
 
 /** No handler here does real I/O, so one that waits need not be given real time. */
 const NO_GRACE = { stepGrace: 0 };
@@ -67,7 +66,7 @@ describe("a single node", () => {
   test("a handler that ignores its timeout delays the next command, which does not overtake it", async () => {
     await using runtime = await TestRuntime.open(NO_GRACE);
     const done: string[] = [];
-    const { promise: atWork, resolve: end } = deferred();
+    const { promise: atWork, resolve: end } = Promise.withResolvers<void>();
     runtime.registerCommandHandler<string>("set", async (price) => {
       if (price === "old") await atWork;
       done.push(price);

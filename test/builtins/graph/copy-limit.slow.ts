@@ -7,7 +7,6 @@ import { defineGraph, defineQueue, defineWorkflow, WorkflowRuntime } from "raftw
 import { TestCluster, TestRuntime } from "raftwork/testing";
 import { beforeEach, describe, expect, test, vi } from "vitest";
 import { temporaryDirectory } from "../../support/processes/directories.ts";
-import { deferred } from "../../support/promises.ts";
 import { recordingLogger } from "../../support/recording-logger.ts";
 import { APIS, graphOf } from "./both-apis.ts";
 
@@ -27,7 +26,7 @@ beforeEach(() => {
 
 /** A service that answers all of its calls when the test says so. */
 class Service {
-  #answer = deferred();
+  #answer = Promise.withResolvers<void>();
   calls = 0;
 
   call(): Promise<void> {
@@ -43,7 +42,7 @@ class Service {
       if (this.calls === 0) break;
       sizes.push(this.calls);
       const answer = this.#answer;
-      [this.#answer, this.calls] = [deferred(), 0];
+      [this.#answer, this.calls] = [Promise.withResolvers<void>(), 0];
       answer.resolve();
     }
     return sizes;
@@ -164,7 +163,7 @@ test("after an outage, the whole copies of the retries fit although the node has
 // A test runtime ends a step only once the graph is idle, so this takes a real one.
 test("no waiting node starts after a cancellation, although the graph has earlier results to consume", async () => {
   let started = 0;
-  const [reduced, cancelled] = [deferred(), deferred()];
+  const [reduced, cancelled] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const execute = (_ctx, _state, id) => {
     started += 1;
     return id < FIRST_WAVE ? { update: { sum: 1 } } : cancelled.promise;

@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { type GraphNodeContext, UnknownGraphNodeError, WorkflowRuntime } from "raftwork";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { temporaryDirectory } from "../../support/processes/directories.ts";
-import { deferred } from "../../support/promises.ts";
 import { fullTest } from "../../support/suite.ts";
 import { EVENTUALLY } from "../../support/waiting.ts";
 
@@ -132,7 +131,7 @@ fullTest(
 
 test("a closing node lets its graph nodes finish, and resumes after a restart without a failed attempt", async () => {
   const attempts: number[] = [];
-  const { promise: released, resolve: release } = deferred();
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
   const slow = (): {
     name: string;
     execute: (ctx: GraphNodeContext, state: Count) => Promise<object>;

@@ -11,7 +11,6 @@ import {
 } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
-import { deferred } from "../../support/promises.ts";
 import { APIS, graphOf } from "./both-apis.ts";
 
 const ONCE = { maximumAttempts: 1 };
@@ -55,7 +54,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     async (how) => {
       await using runtime = await TestRuntime.open({ replay, stepGrace: "1ms" });
       const ledger: string[] = [];
-      const bank = deferred();
+      const bank = Promise.withResolvers<void>();
       const slow = (effect: string) => () => bank.promise.then(() => void ledger.push(effect));
       const start = graphOf("defineGraph", runtime, {
         charge: charge(ledger, { run: slow("charge") }),
@@ -88,7 +87,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     async (api) => {
       await using runtime = await TestRuntime.open({ replay, stepGrace: "1ms" });
       const ledger: string[] = [];
-      const stopped = deferred();
+      const stopped = Promise.withResolvers<void>();
       const execute = async ({ abortSignal }: GraphNodeContext) => {
         abortSignal.addEventListener("abort", () => ledger.push("aborted"));
         await stopped.promise;

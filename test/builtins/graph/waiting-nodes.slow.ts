@@ -5,7 +5,6 @@ import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { temporaryDirectory } from "../../support/processes/directories.ts";
-import { deferred } from "../../support/promises.ts";
 import { EVENTUALLY } from "../../support/waiting.ts";
 import { APIS, graphOf } from "./both-apis.ts";
 
@@ -59,7 +58,7 @@ describe.each(APIS)("with %s", (api) => {
       replay: "always",
     });
     const seen: Order[] = [];
-    const first = deferred();
+    const first = Promise.withResolvers<void>();
     const start = graphOf<Order>(api, runtime, {
       ...NODES,
       ship: {
@@ -112,7 +111,7 @@ describe.each(APIS)("with %s", (api) => {
     async (rules) => {
       await using runtime = await TestRuntime.open({ stepGrace: "1ms", graphNodeConcurrency: 1 });
       const order: number[] = [];
-      const first = deferred();
+      const first = Promise.withResolvers<void>();
       const run = async (_state: object, priority: number) => {
         order.push(priority);
         await first.promise;

@@ -6,7 +6,6 @@ import { expect, test, vi } from "vitest";
 import type { StepOptions } from "../../../src/api/workflows/context.ts";
 import { AssignedAttempt } from "../../../src/engine/worker/assigned-attempt.ts";
 import { STEP_PLACEMENT } from "../../support/nodes/cluster.ts";
-import { deferred } from "../../support/promises.ts";
 import { some } from "../../support/suite.ts";
 import { StepsWorld } from "../support/steps-world.ts";
 
@@ -144,7 +143,7 @@ test.each([
   const reports = vi.spyOn(AssignedAttempt.prototype, "maybeLongRunning").mockReturnValue();
   const endpoint = cluster.core(worker).group.steps;
   const assigned = endpoint.assigned.bind(endpoint);
-  const free = deferred();
+  const free = Promise.withResolvers<void>();
   const block = () => (endpoint.assigned = (payload) => free.promise.then(() => assigned(payload)));
   if (!hasStarted) block();
   const options = { ...ONCE, runOn: { label: `node:${worker}` } };

@@ -7,7 +7,6 @@ import type { WorkflowDefinition } from "../../../src/api/workflows/definition.t
 import { defineWorkflow } from "../../../src/api/workflows/definition.ts";
 import { SeededRandom } from "../../../src/util/system/random.ts";
 import type { NodeCluster } from "../../support/nodes/cluster.ts";
-import { collect } from "../../support/promises.ts";
 
 /** One call of a step's function. */
 export interface StepStart {
@@ -125,7 +124,7 @@ export async function historiesOf(
   return cluster.wait(
     Promise.all(
       runs.map(async (id) => {
-        const events = await collect(cluster.node(nodeId).getRun(id).history());
+        const events = await Array.fromAsync(cluster.node(nodeId).getRun(id).history());
         return JSON.stringify(events);
       }),
     ),

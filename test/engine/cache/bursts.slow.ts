@@ -10,7 +10,6 @@ import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { TestCluster } from "../../../src/testing/test-cluster.ts";
 import type { TestRuntimeOptions } from "../../../src/testing/test-runtime.ts";
 import { silentLogger } from "../../../src/util/base/logger.ts";
-import { deferred } from "../../support/promises.ts";
 
 const RESIDENT_MAX = 10;
 /** The limit, the run that exceeds it, and the reserve. */
@@ -138,7 +137,7 @@ test("maxResidentBytes holds for runs with large histories", async () => {
 
 test("while a burst fills the cache, calls are answered and other workflows are woken", async () => {
   await using nodes = new Nodes(3);
-  const gate = deferred();
+  const gate = Promise.withResolvers<void>();
   const other = defineWorkflow({ name: "other", version: 1 }, async (ctx) => {
     for (let round = 0; round < 5; round += 1) await ctx.sleep(100);
     return "done";
@@ -157,7 +156,7 @@ test("steps that wait for a run that is not in memory are no deadlock, and a war
   const warn = vi.fn();
   const logger = { ...silentLogger, warn, child: () => logger };
   await using nodes = new Nodes(1, { logger });
-  const gate = deferred();
+  const gate = Promise.withResolvers<void>();
   const work = async (id: string): Promise<void> => (id === "r20" ? gate.resolve() : gate.promise);
   await nodes.startSuspended(untilNoon, { work });
   await nodes.finish();

@@ -8,7 +8,6 @@ import { type AnyWorkflow, defineWorkflow } from "../../../src/api/workflows/def
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { TestCluster } from "../../../src/testing/test-cluster.ts";
 import type { TestRuntimeOptions } from "../../../src/testing/test-runtime.ts";
-import { deferred } from "../../support/promises.ts";
 import { type LogLine, recordingLogger } from "../../support/recording-logger.ts";
 import { range } from "../../support/suite.ts";
 
@@ -20,7 +19,7 @@ const ALLOWED = 22;
 class Nodes extends TestCluster {
   readonly cluster: SimulatedCluster;
   readonly lines: LogLine[];
-  readonly service = deferred();
+  readonly service = Promise.withResolvers<void>();
   /** The heap that each cached run takes. */
   runBytes = RUN_BYTES;
   /** The attempts of the import's step, in order. */
@@ -224,7 +223,7 @@ describe.each([1, 3])("on %d nodes, the holder of a lock finishes while others w
     const releases = new Map<string, () => void>();
     return {
       async acquire(id: string) {
-        const [before, mine] = [released, deferred()];
+        const [before, mine] = [released, Promise.withResolvers<void>()];
         released = mine.promise;
         releases.set(id, () => mine.resolve());
         await before;
@@ -302,7 +301,7 @@ test("woken runs keep the whole tenth beyond the limit while new runs wait", asy
 
 test("the runs of a healthy workflow do not wait between their steps for an import", async () => {
   await using nodes = new Nodes(1, { maxResidentRuns: 1000, maxResidentBytes: 100_000 });
-  const charged = deferred();
+  const charged = Promise.withResolvers<void>();
   let charges = 0;
   const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) => {
     await ctx.step("render", () => "x".repeat(5000));
@@ -324,7 +323,7 @@ describe.each([1, 3])("on %d nodes, runs that grow after their start", (count) =
 
   /** Starts all runs while the heap has room, and then lets each download a document. */
   async function startDownloads(nodes: Nodes) {
-    const downloads = deferred();
+    const downloads = Promise.withResolvers<void>();
     const calls: string[] = [];
     const workflow = defineWorkflow({ name: "download", version: 1 }, async (ctx) => {
       const text = await ctx.step("download", async ({ attempt }) => {

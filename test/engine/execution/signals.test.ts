@@ -6,7 +6,6 @@ import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/workflows/definition.ts";
 import { signal } from "../../../src/api/workflows/messages.ts";
 import { InvalidArgumentError, WorkflowFailedError } from "../../../src/errors/index.ts";
-import { deferred } from "../../support/promises.ts";
 import { workflowOf } from "../../support/workflows.ts";
 import { commandsOf, Harness, type LogLine, recordingLogger } from "../support/harness.ts";
 
@@ -233,7 +232,7 @@ describe("handlers", () => {
 
   test("a run that only handles signals waits without being considered stuck", async () => {
     const workflow = workflowOf(async (ctx) => {
-      const { promise: ended, resolve: end } = deferred<string>();
+      const { promise: ended, resolve: end } = Promise.withResolvers<string>();
       ctx.onSignal<string>("end", async (scoped, how) => {
         await scoped.sleep(10);
         end(how);

@@ -33,7 +33,6 @@ import {
   serverDirectory,
   unprivileged,
 } from "../../support/processes/postgres.ts";
-import { deferred } from "../../support/promises.ts";
 import { type LogLine, recordingLogger } from "../../support/recording-logger.ts";
 import { IS_FULL, testSeed } from "../../support/suite.ts";
 import { Proxy as TcpProxy } from "../hosts/proxy.ts";
@@ -112,7 +111,7 @@ async function names(): Promise<string[]> {
 }
 
 function latch(): { readonly opened: Promise<void>; readonly open: () => void } {
-  const { promise: opened, resolve: open } = deferred();
+  const { promise: opened, resolve: open } = Promise.withResolvers<void>();
   return { opened, open };
 }
 

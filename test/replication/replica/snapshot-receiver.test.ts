@@ -10,7 +10,6 @@ import { StateRanges } from "../../../src/replication/storage/group/state-ranges
 import type { GroupStore } from "../../../src/replication/storage/group/store.ts";
 import type { KeyValueStore } from "../../../src/replication/storage/table/key-value-store.ts";
 import { silentLogger } from "../../../src/util/base/logger.ts";
-import { deferred } from "../../support/promises.ts";
 
 const GROUP = 1;
 
@@ -70,7 +69,7 @@ test.each(TURNS)(
   "nothing is written of a snapshot that a newer one replaces %i turns after its chunk",
   async (turns) => {
     const { receiver, ranges } = receiving();
-    const { promise: input, resolve: give } = deferred();
+    const { promise: input, resolve: give } = Promise.withResolvers<void>();
     async function* later(): AsyncGenerator<Uint8Array> {
       await input;
       yield* oneChunk(10);

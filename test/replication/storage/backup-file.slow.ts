@@ -21,7 +21,6 @@ import {
 import { Cipher } from "../../../src/replication/storage/encryption/cipher.ts";
 import { temporaryDirectory } from "../../support/processes/directories.ts";
 import { keyOf } from "../../support/processes/encrypted-files.ts";
-import { collect } from "../../support/promises.ts";
 import { cases, IS_FULL, IS_POSIX, testSeed } from "../../support/suite.ts";
 import { bytesOf } from "./support.ts";
 
@@ -49,7 +48,7 @@ const PAGES: StateRow[][] = [
 ];
 
 async function encoded(cipher: Cipher | null, header = HEADER): Promise<Buffer> {
-  const chunks = await collect(encodeBackup(header, Readable.from(PAGES), cipher));
+  const chunks = await Array.fromAsync(encodeBackup(header, Readable.from(PAGES), cipher));
   return Buffer.concat(chunks);
 }
 

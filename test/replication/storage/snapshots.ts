@@ -6,7 +6,6 @@ import type { GroupSnapshot } from "../../../src/replication/storage/group/snaps
 import { decodeChunk } from "../../../src/replication/storage/group/snapshot.ts";
 import type { GroupStore } from "../../../src/replication/storage/group/store.ts";
 import { NodeStore, type NodeStoreOptions } from "../../../src/replication/storage/node-store.ts";
-import { collect } from "../../support/promises.ts";
 import type { Place } from "./conformance.ts";
 import { ALONE, bytesOf, entry, IDENTITY, part, rowsOf, write } from "./support.ts";
 
@@ -125,8 +124,8 @@ export function snapshotSuite(name: string, makePlace: () => Place): void {
       await fill(node, 300);
       const one = group.openSnapshot({ chunkBytes: CHUNK_BYTES });
       const other = group.openSnapshot({ chunkBytes: CHUNK_BYTES });
-      const all = await collect(one.chunks());
-      const rest = await collect(other.chunks(3));
+      const all = await Array.fromAsync(one.chunks());
+      const rest = await Array.fromAsync(other.chunks(3));
       expect(rest).toEqual(all.slice(3));
       expect(await one.chunk(all.length)).toBeNull();
       const broken = one.chunks(1);

@@ -13,7 +13,6 @@ import { RunHandle } from "../../../src/api/clients/run-handle.ts";
 import type { EventsAnswer, WorkflowService } from "../../../src/api/clients/service.ts";
 import { historyEvent } from "../../../src/api/descriptions/history-view.ts";
 import type { RunEvent } from "../../../src/model/runs/history-event.ts";
-import { collect } from "../../support/promises.ts";
 import { fullTest } from "../../support/suite.ts";
 
 const order = defineWorkflow({ name: "order", version: 1 }, async (ctx, item: string) => {
@@ -121,7 +120,7 @@ describe("history", () => {
     await using runtime = await TestRuntime.open({ workflows: [order] });
     const run = await runtime.startWorkflow(order, "tea");
     await runtime.sleep("1m");
-    const events = await collect(run.history());
+    const events = await Array.fromAsync(run.history());
     expect(events.map(({ type, key, value }) => ({ type, key, value }))).toEqual([
       { type: "RunStart", key: null, value: "tea" },
       { type: "Checkpoint", key: "var:status#0", value: "new" },
@@ -135,7 +134,7 @@ describe("history", () => {
       },
     ]);
     expect(events.map(({ index }) => index)).toEqual([0, 1, 2, 3, 4, 5]);
-    const tail = await collect(run.history({ from: 4 }));
+    const tail = await Array.fromAsync(run.history({ from: 4 }));
     expect(tail).toEqual(events.slice(4));
     await expect(first(run.history({ from: -1 }))).rejects.toThrow("history.from");
   });
@@ -321,7 +320,7 @@ describe("listRuns", () => {
     await runtime.sleep("1m");
     const { runs } = await runtime.listRuns();
     const described = await run.describe();
-    const events = await collect(run.history());
+    const events = await Array.fromAsync(run.history());
     for (const shown of [...runs, described, ...events]) {
       expect(Object.getPrototypeOf(shown)).toBe(Object.prototype);
     }

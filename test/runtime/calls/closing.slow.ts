@@ -7,7 +7,6 @@ import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { defineWorkflow, WorkflowRuntime } from "../../../src/index.ts";
 import { temporaryDirectory } from "../../support/processes/directories.ts";
-import { deferred } from "../../support/promises.ts";
 import { cases } from "../../support/suite.ts";
 import { makeWorld, openNode, within } from "../support/virtual-node.ts";
 
@@ -56,7 +55,7 @@ test.each([
   { drain: 0, own: undefined, expected: "aborted" },
   { drain: 0, own: "1m", expected: "finished" },
 ])("with drain $drain at open and $own at close, a step is $expected", async (row) => {
-  const [started, ended] = [deferred(), deferred()];
+  const [started, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const dataDir = temporaryDirectory();
   const runtime = await WorkflowRuntime.open({ dataDir, logLevel: "error", drain: row.drain });
   const work = async ({ abortSignal: signal }) => {

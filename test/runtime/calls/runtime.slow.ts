@@ -9,7 +9,6 @@ import { matchesError } from "../../../src/model/failures/failure.ts";
 import { checkOptions } from "../../../src/runtime/options.ts";
 import type { WorkflowRuntime } from "../../../src/runtime/workflow-runtime.ts";
 import { silentLogger } from "../../../src/util/base/logger.ts";
-import { deferred } from "../../support/promises.ts";
 import { fullTest } from "../../support/suite.ts";
 import { makeWorld, openNode, type World, within } from "../support/virtual-node.ts";
 
@@ -463,7 +462,7 @@ describe("failing", () => {
 
   test("when a node fails, pending and later calls reject with the cause", async () => {
     const { world, runtime } = await open();
-    const { promise: inStep, resolve: onStep } = deferred<AbortSignal>();
+    const { promise: inStep, resolve: onStep } = Promise.withResolvers<AbortSignal>();
     const endless = runtime.registerWorkflow("endless", 1, async (ctx) =>
       ctx.step("waits", async ({ abortSignal: signal }) => {
         onStep(signal);

@@ -15,7 +15,7 @@ import {
 } from "raftwork";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { z } from "zod";
-import { collect, deferred, errorOf } from "../../support/promises.ts";
+import { errorOf } from "../../support/promises.ts";
 import { type LogLine, recordingLogger } from "../../support/recording-logger.ts";
 
 const KEY = Symbol.for("raftwork.sharedRuntime");
@@ -65,7 +65,7 @@ describe.each(["development", "production"])("in %s", (mode) => {
   });
 
   test("an evaluation disturbs neither a running step nor the reader of its stream", async () => {
-    const [started, rest] = [deferred(), deferred<string>()];
+    const [started, rest] = [Promise.withResolvers<void>(), Promise.withResolvers<string>()];
     const write = vi.fn(async (step) => {
       await step.stream("text").write("one");
       started.resolve();
@@ -73,7 +73,7 @@ describe.each(["development", "production"])("in %s", (mode) => {
     });
     const code = () => async (ctx) => ctx.step("write", write, { semantics: "atMostOnce" });
     const run = await evaluate(code()).start();
-    const parts = collect(run.stream("text"));
+    const parts = Array.fromAsync(run.stream("text"));
     await started.promise;
     await evaluate(code()).getRuntime();
     rest.resolve("two");
@@ -142,7 +142,7 @@ describe("an edit", () => {
   });
 
   test("reaches the next attempt of a failing step", async () => {
-    const failed = deferred();
+    const failed = Promise.withResolvers<void>();
     const retry = { initialInterval: "20ms", maximumAttempts: 100 };
     const code = (fn) => async (ctx) => ctx.step("call", fn, { retry });
     const run = await evaluate(

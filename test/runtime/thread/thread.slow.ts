@@ -43,7 +43,6 @@ import {
   notingMain,
   PumpedPorts,
 } from "../../support/processes/thread-ends.ts";
-import { deferred } from "../../support/promises.ts";
 import { type LogLine, recordingLogger } from "../../support/recording-logger.ts";
 import { makeWorld, within } from "../support/virtual-node.ts";
 
@@ -200,7 +199,7 @@ describe("the channel", () => {
       port1.close();
     });
     const notes: string[] = [];
-    const { promise: aborted, resolve: tellAborted } = deferred();
+    const { promise: aborted, resolve: tellAborted } = Promise.withResolvers<void>();
     const far = new ThreadChannel<Nothing, Asked>(port2, {
       posts: { note: (text) => notes.push(text) },
       calls: {

@@ -7,7 +7,6 @@ import { defineWorkflow, NoQuorumError, type ReadOptions, type WorkflowRuntime }
 import { serve } from "raftwork/server";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { ApplyLoop } from "../../../src/engine/apply/apply-loop.ts";
-import { collect } from "../../support/promises.ts";
 import { got, openServed, type Served } from "../support/served.ts";
 
 const greet = defineWorkflow({ name: "greet", version: 1 }, async (ctx) =>
@@ -30,8 +29,12 @@ type Read = (runtime: WorkflowRuntime, options: ReadOptions) => Promise<unknown>
 
 test.each<[string, Read, unknown]>([
   ["describe", (node, how) => node.getRun("g").describe(how), { status: "completed" }],
-  ["history", (node, how) => collect(node.getRun("g").history(how)), { length: 3 }],
-  ["stream", (node, how) => collect(node.getRun("g").stream("log", how)), [{ chunk: "hello" }]],
+  ["history", (node, how) => Array.fromAsync(node.getRun("g").history(how)), { length: 3 }],
+  [
+    "stream",
+    (node, how) => Array.fromAsync(node.getRun("g").stream("log", how)),
+    [{ chunk: "hello" }],
+  ],
   ["listRuns", (node, how) => node.listRuns({}, how), { runs: [{ workflowId: "g" }] }],
   ["countRuns", (node, how) => node.countRuns({}, how), 1],
   ["countRuns by", (node, how) => node.countRuns({}, { by: "status", ...how }), { completed: 1 }],

@@ -7,7 +7,6 @@ import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { NODES, openWithLeader } from "../../cluster/support/open.ts";
-import { deferred } from "../../support/promises.ts";
 import { fullTest } from "../../support/suite.ts";
 import { openServed, type Served } from "../support/served.ts";
 
@@ -122,7 +121,7 @@ test("every node knows of a dead letter after a restart, and a fork or a cancell
 });
 
 test("each waiting node says why, and the interpreter's waits do not show", async () => {
-  const held = deferred<object>();
+  const held = Promise.withResolvers<object>();
   type Name = "begin" | "later" | "gated" | "single" | "queued" | "review" | "end";
   const names = ["gated", "single", "single", "queued", "queued", "review"] as const;
   const waits = defineGraph<object, Record<Name, void>>({

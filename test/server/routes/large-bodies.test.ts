@@ -11,7 +11,6 @@ import { serve } from "raftwork/server";
 import * as v from "valibot";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { temporaryDirectory } from "../../support/processes/directories.ts";
-import { deferred } from "../../support/promises.ts";
 import { type LogLine, recordingLogger } from "../../support/recording-logger.ts";
 import { EVENTUALLY } from "../../support/waiting.ts";
 
@@ -20,7 +19,7 @@ const times = <T>(length: number, make: () => T): T[] => Array.from({ length }, 
 
 async function open() {
   const lines: LogLine[] = [];
-  const passed = deferred();
+  const passed = Promise.withResolvers<void>();
   /** The first character of each input that the node has parsed. */
   const parsed: string[] = [];
   const check = async (text: string): Promise<boolean> => {

@@ -20,7 +20,6 @@ import { BulkOperations } from "../../../src/server/routes/runs/bulk-operations.
 import { Causes } from "../../../src/server/stats/causes.ts";
 import { silentLogger } from "../../../src/util/base/logger.ts";
 import { SeededIds } from "../../../src/util/bytes/ids.ts";
-import { allowManyListeners } from "../../../src/util/system/abort-signal.ts";
 import { SeededRandom } from "../../../src/util/system/random.ts";
 import type { Scheduler, TimerHandle } from "../../../src/util/system/scheduler.ts";
 import type { Duration } from "../../../src/util/text/duration.ts";
@@ -140,7 +139,6 @@ function balancer(inside: ClusterRuntime, isSharing: boolean): Fetch {
     apps.set(core, app);
     // The death of a node breaks its responses, also one that has begun.
     const { signal } = cluster.host(nodeId).dying;
-    allowManyListeners(signal);
     const ended = new AbortController();
     const died = once(signal, "abort", ended).then(() => null);
     const response = await Promise.race([

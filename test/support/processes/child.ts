@@ -5,7 +5,6 @@ import {
   spawn,
 } from "node:child_process";
 import { onTestFinished } from "vitest";
-import { deferred } from "../promises.ts";
 
 export interface ChildOptions extends SpawnOptionsWithoutStdio {
   /** A command that runs Node.js, such as `ip netns exec NAME`. */
@@ -27,7 +26,7 @@ export class Child {
   readonly ended: Promise<Ended>;
   /** The output so far. */
   readonly text = { stdout: "", stderr: "" };
-  #changed = deferred();
+  #changed = Promise.withResolvers<void>();
   #hasEnded = false;
 
   /** Starts Node.js with these arguments. */
@@ -38,7 +37,7 @@ export class Child {
       this.process[name].setEncoding("utf8").on("data", (chunk: string) => {
         this.text[name] += chunk;
         this.#changed.resolve();
-        this.#changed = deferred();
+        this.#changed = Promise.withResolvers<void>();
       });
     }
     this.ended = new Promise((resolve) => {

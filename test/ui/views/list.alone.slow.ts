@@ -8,7 +8,6 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { newToken } from "../../../src/server/access/tokens.ts";
 import { type RaftworkServer, serve } from "../../../src/server/index.ts";
 import { suiteDirectory } from "../../support/processes/directories.ts";
-import { deferred } from "../../support/promises.ts";
 import { openBrowser, openPage } from "../support/browser.ts";
 import { orderOf, place, shopWorkflows } from "../support/shop.ts";
 
@@ -188,7 +187,7 @@ test("a failed graph shows which execution failed, or its timeline if it cannot 
 test("a slow node causes placeholders, then a notice with its name", async () => {
   await printed("poster", "A6");
   const { page } = await openPage(browser, "about:blank");
-  const { promise: released, resolve: release } = deferred();
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
   await page.route(/\/api\/v1\/runs/, async (route) => {
     await released;
     await route.continue();

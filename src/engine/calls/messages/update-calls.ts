@@ -286,10 +286,7 @@ export class UpdateGate {
   /** Waits for the previous update. Resolves with a function that lets the next one enter. */
   async #enter(workflowId: string): Promise<() => void> {
     const before = this.#tails.get(workflowId);
-    let release = (): void => {};
-    const own = new Promise<void>((resolve) => {
-      release = resolve;
-    });
+    const { promise: own, resolve: release } = Promise.withResolvers<void>();
     this.#tails.set(workflowId, own);
     await before;
     return () => {

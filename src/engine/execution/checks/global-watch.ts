@@ -166,7 +166,7 @@ function keepDateIdentity(unwrap: () => void): () => void {
     Reflect.defineProperty(this, "constructor", { ...own, value });
   }
   Reflect.defineProperty(prototype, "constructor", { get: undo, set });
-  // With that getter, Node.js 20 would print a date as `{}`. A custom inspector makes it read
+  // With that getter, Bun would print a date as `{}`. A custom inspector makes it read
   // `constructor` first, which removes the getter.
   Reflect.set(prototype, inspect.custom, function (this: Date) {
     return this;

@@ -7,7 +7,6 @@
  */
 
 import { catchRejection } from "../../../util/base/thenable.ts";
-import { allowManyListeners } from "../../../util/system/abort-signal.ts";
 
 /** Receives the error that a listener throws or rejects with. */
 export type ListenerFailed = (error: unknown) => void;
@@ -19,7 +18,6 @@ type Listener = Parameters<Add>[1];
 export function guardedController(failed: ListenerFailed): AbortController {
   const controller = new AbortController();
   const { signal } = controller;
-  allowManyListeners(signal);
   // Reuse each listener's wrapper, because the signal compares listeners by identity to remove them
   // and to ignore duplicates.
   const wrappers = new WeakMap<object, (event: Event) => void>();

@@ -3,9 +3,9 @@
  * list (variable-reads.ts). Code that runs *aside*, in a turn but not in its replay, is a
  * reader of its own too.
  *
- * Only an async context can tell parallel steps apart, and up to Node 22 that slows all promises of
- * the process. So an attempt gets one only if its run has such a list and another of its attempts
- * is in progress.
+ * Only an async context can tell parallel steps apart, and where it is built on async hooks, it
+ * slows all promises of the process. So an attempt gets one only if its run has such a list and
+ * another of its attempts is in progress.
  *
  * Caveat: a pool that calls a step's callback in another context makes it count as another attempt.
  */

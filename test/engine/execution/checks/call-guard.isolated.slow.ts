@@ -19,7 +19,6 @@ import { z } from "zod";
 import { checkExecution } from "../../../../src/runtime/options.ts";
 import type { Logger } from "../../../../src/util/base/logger.ts";
 import { temporaryDirectory } from "../../../support/processes/directories.ts";
-import { deferred } from "../../../support/promises.ts";
 import { registerSdk } from "../../../support/spans.ts";
 
 type Body = (ctx: WorkflowContext) => unknown;
@@ -197,7 +196,7 @@ describe("not reported", () => {
   });
 
   test("application code that the function wakes, or that runs between the halves of a turn", async () => {
-    const reached = deferred();
+    const reached = Promise.withResolvers<void>();
     const woken = reached.promise.then(() => Date.now());
     let isDone = false;
     const poll = (): unknown => isDone || (Math.random() < 1 && setImmediate(poll));

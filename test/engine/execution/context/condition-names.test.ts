@@ -4,7 +4,6 @@
 import { defineWorkflow, type WorkflowRun } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
-import { collect } from "../../../support/promises.ts";
 
 function subscriptionWith(trial?: string, dunning?: string) {
   return defineWorkflow({ name: "subscription", version: 1 }, async (ctx) => {
@@ -48,7 +47,7 @@ test("names can be added, changed and removed while a run waits, and its history
     await run.signal("paid");
     expect(await run.waitForCompletion()).toEqual([false, true]);
     expect(runtime.executions("remind")).toBe(1);
-    return (await collect(run.history())).map(({ type, key, value }) => [type, key, value]);
+    return (await Array.fromAsync(run.history())).map(({ type, key, value }) => [type, key, value]);
   };
   const renamed = await live(["trial", "dunning"], ["a/b:c#1"], ["free days", "reminders"], []);
   expect(renamed).toEqual(await live([], [], [], []));

@@ -9,7 +9,6 @@ import { type AnyWorkflow, defineWorkflow } from "../../../../src/api/workflows/
 import { MAXIMUM_INTERRUPTIONS } from "../../../../src/engine/attempt/step-retries.ts";
 import { InvalidArgumentError } from "../../../../src/errors/index.ts";
 import { matchesError } from "../../../../src/model/failures/failure.ts";
-import { deferred } from "../../../support/promises.ts";
 import { VirtualScheduler } from "../../../support/virtual-scheduler.ts";
 import {
   commandsOf,
@@ -538,7 +537,7 @@ describe("interruptions", () => {
     await first.crash();
     const { disk, scheduler } = first;
     await scheduler.run({ untilMs: scheduler.now() + 700_000 });
-    const { promise: mayRead, resolve: read } = deferred();
+    const { promise: mayRead, resolve: read } = Promise.withResolvers<void>();
     const { state } = disk;
     const scan = state.scan.bind(state);
     state.scan = async function* (range, options) {

@@ -5,7 +5,6 @@
  */
 import { describe, expect, test } from "vitest";
 import { replayHistory } from "../../../../src/testing/index.ts";
-import { collect } from "../../../support/promises.ts";
 import { type Context, workflowOf } from "../../../support/workflows.ts";
 import { commandsOf, Harness } from "../../support/harness.ts";
 
@@ -211,7 +210,7 @@ test("the recorded history of a run that ended in the old branch can be replayed
   const node = await Harness.open({ workflows: [workflowOf(before)] });
   const run = await node.start(workflowOf(before));
   await node.wait(run.waitForCompletion());
-  const history = await collect(run.history());
+  const history = await Array.fromAsync(run.history());
   const report = await replayHistory(workflowOf(after), history as never);
   expect(report).toEqual({ events: 2, mismatches: [] });
 });

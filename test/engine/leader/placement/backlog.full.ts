@@ -11,7 +11,6 @@ import { defineGraph } from "../../../../src/index.ts";
 import { SimulatedCluster } from "../../../../src/testing/simulated-cluster.ts";
 import { TestCluster } from "../../../../src/testing/test-cluster.ts";
 import type { TestRuntimeOptions } from "../../../../src/testing/test-runtime.ts";
-import { deferred } from "../../../support/promises.ts";
 
 const RESIDENT_MAX = 4;
 const queue = defineQueue({ name: "one", concurrency: 1 });
@@ -36,7 +35,7 @@ class Nodes extends TestCluster {
     });
     super(cluster);
     this.cluster = cluster;
-    const { promise: opened, resolve: open } = deferred();
+    const { promise: opened, resolve: open } = Promise.withResolvers<void>();
     this.#gate = { opened, open };
   }
 

@@ -7,7 +7,6 @@ import { loadJournal } from "../../../../src/replication/storage/journal/loader.
 import { MemoryDisk } from "../../../../src/replication/storage/memory-disk.ts";
 import { NodeStore } from "../../../../src/replication/storage/node-store.ts";
 import type { JournalFiles } from "../../../../src/replication/storage/table/key-value-store.ts";
-import { deferred } from "../../../support/promises.ts";
 import { begun, fill, install } from "../snapshots.ts";
 import { IDENTITY } from "../support.ts";
 
@@ -87,7 +86,7 @@ function holding(files: JournalFiles): {
   readonly written: Promise<void>;
 } {
   let isHeld = false;
-  const { promise: written, resolve: noteWritten } = deferred();
+  const { promise: written, resolve: noteWritten } = Promise.withResolvers<void>();
   return {
     files: {
       list: () => files.list(),

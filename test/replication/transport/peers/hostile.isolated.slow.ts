@@ -28,7 +28,6 @@ import {
 import { silentLogger } from "../../../../src/util/base/logger.ts";
 import { SeededRandom } from "../../../../src/util/system/random.ts";
 import { systemScheduler } from "../../../../src/util/system/scheduler.ts";
-import { deferred } from "../../../support/promises.ts";
 import { fullTest, testSeed } from "../../../support/suite.ts";
 import { EVENTUALLY, LONG_TIMEOUTS } from "../../../support/waiting.ts";
 import { CLUSTER, introduce, messageOf, Recorder, type TestNode } from "./nets.ts";
@@ -238,7 +237,7 @@ describe(`hostile input (SEED=${seed})`, () => {
     });
     cleanups.push(() => evil.close());
     let streams = 0;
-    const { promise: enough, resolve: isEnough } = deferred();
+    const { promise: enough, resolve: isEnough } = Promise.withResolvers<void>();
     const route = encodeRoute({ from: name, to: victim });
     const foreign = encodeRoute({ from: { ...name, clusterId: "other" }, to: victim });
     const beat = messageOf({ type: "heartbeat", to: 1 });

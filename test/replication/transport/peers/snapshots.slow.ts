@@ -2,7 +2,6 @@
 import { describe, expect, test } from "vitest";
 import { FrameTooLargeError, SnapshotTransferError } from "../../../../src/errors/index.ts";
 import type { IncomingSnapshot } from "../../../../src/replication/transport/base/transport.ts";
-import { collect } from "../../../support/promises.ts";
 import { connectedPair, introduce, messageOf, NETS, type NodeOptions } from "./nets.ts";
 
 const HEADER = new Uint8Array([1, 2, 3]);
@@ -28,7 +27,7 @@ function source(
 }
 
 async function readAll(snapshot: IncomingSnapshot): Promise<Uint8Array[]> {
-  return collect(snapshot.chunks);
+  return Array.fromAsync(snapshot.chunks);
 }
 
 function failed(sending: Promise<void>): Promise<unknown> {

@@ -16,8 +16,6 @@ const root = fileURLToPath(new URL("../../../..", import.meta.url));
 export interface Installed {
   readonly command: string;
   readonly module: string;
-  /** The program of Node.js, if it is not the one that runs the tests. */
-  readonly node?: string;
   /** A command that runs the node in a namespace, such as `ip netns exec NAME`. */
   readonly within?: readonly string[];
 }
@@ -51,8 +49,8 @@ export class StartedNodes {
     environment: Record<string, string>,
     installed = built,
   ): Promise<string> {
-    const { within = [], node = process.execPath, command, module } = installed;
-    const [program, ...args] = [...within, node, command, "start", module];
+    const { within = [], command, module } = installed;
+    const [program, ...args] = [...within, process.execPath, command, "start", module];
     const child = spawn(program, args, {
       cwd: this.#directory,
       stdio: ["ignore", "pipe", "pipe"],
@@ -149,15 +147,8 @@ export async function install(directory: string, packages: readonly string[]): P
   return { command: join(directory, "node_modules/raftwork/lib/cli.js"), module };
 }
 
-/**
- * Installs the package with a major version of the Kubernetes client, in a new folder. Version 2
- * does not load on Node.js 20.
- */
+/** Installs the package with a major version of the Kubernetes client, in a new folder. */
 export async function installForKubernetes(parent: string, major: 1 | 2): Promise<Installed> {
   const directory = await mkdtemp(join(parent, `client-${major}-`));
-  const client = `@kubernetes/client-node@${major}`;
-  if (major === 1) return install(directory, [client]);
-  const node = `node-${process.platform}-${process.arch}`;
-  const installed = await install(directory, [client, `${node}@24`]);
-  return { ...installed, node: join(directory, "node_modules", node, "bin/node") };
+  return install(directory, [`@kubernetes/client-node@${major}`]);
 }

@@ -19,7 +19,6 @@ import {
   onlyKey,
   ringOf,
 } from "../../../support/processes/encrypted-files.ts";
-import { collect } from "../../../support/promises.ts";
 import { IS_FULL, range } from "../../../support/suite.ts";
 import { buildRelease, inThisSuite, RELEASES, readsCompressed, root } from "../support/releases.ts";
 import { hasCompressedTable } from "../support/tables.ts";
@@ -155,7 +154,7 @@ test.each(REWRITES)(
       const run = runtime.getRun(workflowId);
       expect(await run.waitForCompletion()).toBe(`secret result of secret ${workflowId}`);
       expect((await run.describe()).memo).toEqual({ note: "secret memo" });
-      const chunks = await collect(run.stream("progress"));
+      const chunks = await Array.fromAsync(run.stream("progress"));
       expect(chunks).toMatchObject([{ chunk: "secret chunk" }]);
     }
   },

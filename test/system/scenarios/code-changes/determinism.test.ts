@@ -2,7 +2,6 @@
 import { defineWorkflow } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
-import { deferred } from "../../../support/promises.ts";
 import { type LogLine, recordingLogger } from "../../../support/recording-logger.ts";
 import { CLUSTER_MODES, describeModes, eventsOf, openIn } from "../support/modes.ts";
 
@@ -57,7 +56,7 @@ describeModes(CLUSTER_MODES, (mode, test) => {
   });
 
   test("with nonDurableAwait warn the run continues when the non-durable promise settles", async () => {
-    const { promise: foreign, resolve: comes } = deferred();
+    const { promise: foreign, resolve: comes } = Promise.withResolvers<void>();
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       await ctx.step("first", () => 1);
       await foreign;

@@ -1,7 +1,7 @@
 /** Goal: scenarios of steps, retries and timeouts. Method: one node and three, in every mode. */
 import { defineWorkflow, matchesError, RetryAfter, type StepContext } from "raftwork";
 import { expect } from "vitest";
-import { deferred, errorOf } from "../../../support/promises.ts";
+import { errorOf } from "../../../support/promises.ts";
 import { type LogLine, recordingLogger } from "../../../support/recording-logger.ts";
 import {
   attempts,
@@ -186,7 +186,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
   });
 
   test("after a kill right after the await returns, the step has run once and its result is stored", async () => {
-    const { promise: hasReturned, resolve: returned } = deferred();
+    const { promise: hasReturned, resolve: returned } = Promise.withResolvers<void>();
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const charge = await ctx.step("charge", () => ({ id: "ch-1" }));
       returned();
