@@ -1,5 +1,5 @@
 # A node that runs the workflows of one module. Build it beside your package.json, which names raftwork as a dependency.
-FROM node:24-slim
+FROM node:26-slim
 ENV NODE_ENV=production
 WORKDIR /app
 # *.tgz is for a package that was installed from a file (npm install ./raftwork-0.7.0.tgz): keep the file beside package.json.

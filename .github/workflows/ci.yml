@@ -22,14 +22,13 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        node: [22, 24]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
           cache: npm
       - run: npm ci
       - run: npm run check
@@ -51,7 +50,7 @@ jobs:
           esac
           echo "parts=$(jq -cn --arg parts "gate $parts" '[$parts | scan("[^[:space:]]+")]')" >> "$GITHUB_OUTPUT"
 
-  # `.ci/run` installs Debian packages as root, so it runs in a container. Its counts are recorded for Node.js 20.
+  # `.ci/run` installs Debian packages as root, so it runs in a container.
   run:
     name: ${{ matrix.part }}
     needs: plan
@@ -62,7 +61,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       # Some tests create namespaces, and one builds an image.
       options: --init --privileged
     steps:
@@ -71,8 +70,6 @@ jobs:
           # The tests build the released commits.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # Tests call `npm pack --ignore-scripts`, with which npm 10 would still rebuild lib/ under other tests.
-      - run: npm install --global npm@11
       # These parts install programs from conda-forge.
       - if: contains(fromJSON('["discovery", "traces", "packages", "image"]'), matrix.part)
         uses: mamba-org/setup-micromamba@v2

@@ -17,7 +17,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - name: Compare the tag with the version
         run: |
           expected="v$(node --print 'require("./package.json").version')"
@@ -43,14 +43,13 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init --privileged
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: npm install --global npm@11
       - run: bash .ci/run
       - run: npm run test:full -- test/system/packages/publish.alone.full.ts
 
@@ -62,11 +61,10 @@ jobs:
     permissions:
       id-token: write
     steps:
-      # Trusted publishing needs npm 11.5.1 or later, which comes with the latest Node.js 24.
+      # Trusted publishing needs npm 11.5.1 or later, which comes with Node.js 26.
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
-          check-latest: true
+          node-version: 26
       - uses: actions/download-artifact@v5
         with:
           name: tarball

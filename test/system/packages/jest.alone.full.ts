@@ -101,7 +101,7 @@ describe.each([
       "ts-jest@29.4.16",
       "typescript@5.9.3",
       "@types/jest@30.0.0",
-      "@types/node@20.19.43",
+      "@types/node@26.6.13",
     ];
     const swc = ["@swc/core@1.16.31", "@swc/jest@0.2.39"];
     const packages = [`jest@${jest}`, "pg@8.23.1", "ai@7.1.5", ...typescript, ...swc];

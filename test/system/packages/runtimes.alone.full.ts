@@ -19,7 +19,7 @@ beforeAll(async () => {
     "deno@2.9.6",
     "uuid@14.0.3",
     "typescript@5.9.3",
-    "@types/node@20.19.43",
+    "@types/node@26.6.13",
   );
   await cp(EXAMPLES, join(project.folder, "examples"), { recursive: true });
 }, 600_000);

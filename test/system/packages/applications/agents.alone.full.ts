@@ -70,7 +70,7 @@ await runtime.close();
 test(
   "ai 6: types and calls match that version",
   async () => {
-    const project = await projectWith("ai@6.0.343", "zod@4.6.7", "@types/node@20");
+    const project = await projectWith("ai@6.0.343", "zod@4.6.7", "@types/node@26.6.13");
     const compilerOptions = {
       module: "nodenext",
       target: "es2022",

@@ -82,7 +82,7 @@ test("each library starts and signals a run only if it commits", async () => {
   const project = await Project.install(
     // Prisma's install script downloads a program from its vendor.
     "--ignore-scripts",
-    "@types/node@20.19.43",
+    "@types/node@26.6.13",
     "@types/pg@8.23.1",
     "pg@8.23.1",
     "prisma@7.10.1",

@@ -26,7 +26,7 @@ beforeAll(async () => {
     "@nestjs/common@12.6.3",
     "@nestjs/core@12.6.3",
     "@nestjs/platform-express@12.6.3",
-    "@types/node@20.19.43",
+    "@types/node@26.6.13",
     "@types/pg@8.23.1",
     // The types fit only if this and @ai-sdk/mcp share one version of @ai-sdk/provider-utils.
     "ai@7.0.187",
