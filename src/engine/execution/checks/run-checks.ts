@@ -273,7 +273,9 @@ export class RunChecks implements RunObserver {
    */
   #checkTimeout(scope: Scope): void {
     this.#timedOut = null;
-    if (this.#executor.isLive && !this.#executor.operations.hasInside(scope))
+    const { call, isLive, operations } = this.#executor;
+    // Once the function has ended, a scope's calls may be left unanswered on purpose.
+    if (isLive && !call.hasEnded && !operations.hasInside(scope))
       this.foundMistake(IDLE_TIMEOUT, { keys: [scope.path] });
   }
 

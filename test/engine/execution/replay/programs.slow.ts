@@ -266,9 +266,9 @@ test("random programs take the same path on leader, follower and in every replay
       const longest = calls.reduce((one, other) => (other.length > one.length ? other : one));
       for (const trace of calls) expect(isPrefix(trace, longest), trace.join("\n")).toBe(true);
     }),
-    { numRuns: cases(200), seed: 20_261_121 },
+    { numRuns: cases(400), seed: 20_261_121 },
   );
-  expect(ended).toBe(cases(200));
+  expect(ended).toBe(cases(400));
   expect(cancelled).toBeGreaterThan(cases(5));
 });
 
