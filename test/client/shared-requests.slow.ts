@@ -222,7 +222,10 @@ describe("calls that are made together", () => {
   });
 
   test("are sent while the application's tests fake the timers", async () => {
-    const { client, paths } = await warmClient((await openNode()).url);
+    const node = await openNode({ sharedRequests: true, auth: { anonymous: "operate" } });
+    // The fetch of Node.js itself waits for the global `setImmediate`.
+    const mounted: Fetch = (url, init) => node.server.fetch(new Request(url, init));
+    const { client, paths } = await warmClient(node.url, { fetch: mounted });
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const starts = await Promise.all(numbers(2).map((n) => client.startWorkflow(double, n)));

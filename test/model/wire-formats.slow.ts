@@ -137,13 +137,12 @@ describe("commands", () => {
     expect(() => decodeCommand(followed, at)).toThrow(MalformedBytesError);
   });
 
-  test("have a unique number, and the level that introduced them", () => {
-    const numbers = fc
-      .sample(command, { seed: 80, numRuns: Math.max(500, cases(1500)) })
-      .map((input) => {
-        const [tag = 0, more = 0] = encodeCommand(input);
-        return (tag >= 0x80 ? tag - 0x80 + more * 0x80 : tag) >> 3;
-      });
+  test("have a unique number, and the level that introduced them", async () => {
+    const inputs = await fc.sample(command, { seed: 80, numRuns: Math.max(500, cases(1500)) });
+    const numbers = inputs.map((input) => {
+      const [tag = 0, more = 0] = encodeCommand(input);
+      return (tag >= 0x80 ? tag - 0x80 + more * 0x80 : tag) >> 3;
+    });
     const found = [...new Set(numbers)].toSorted((one, other) => one - other);
     const all = [
       1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26,

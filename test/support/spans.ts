@@ -1,7 +1,11 @@
 /** An OpenTelemetry SDK for one test, which records spans in memory. */
 import { context, propagation, trace } from "@opentelemetry/api";
 import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
-import { W3CTraceContextPropagator } from "@opentelemetry/core";
+import {
+  CompositePropagator,
+  W3CBaggagePropagator,
+  W3CTraceContextPropagator,
+} from "@opentelemetry/core";
 import {
   InMemorySpanExporter,
   type ReadableSpan,
@@ -28,7 +32,8 @@ export function registerSdk(config: TracerProviderOptions = {}): () => ReadableS
   const spanProcessors = [new SimpleSpanProcessor({ exporter }), ...(config.spanProcessors ?? [])];
   trace.setGlobalTracerProvider(new TracerProvider({ ...config, spanProcessors }));
   context.setGlobalContextManager(new AsyncLocalStorageContextManager());
-  propagation.setGlobalPropagator(new W3CTraceContextPropagator());
+  const propagators = [new W3CTraceContextPropagator(), new W3CBaggagePropagator()];
+  propagation.setGlobalPropagator(new CompositePropagator({ propagators }));
   onTestFinished(unregisterSdk);
   return () => exporter.getFinishedSpans();
 }

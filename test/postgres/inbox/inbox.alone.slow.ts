@@ -215,12 +215,13 @@ describe("a refused row", () => {
     await open([echo, double]);
     const deep = "[".repeat(10_000) + "]".repeat(10_000);
     const invalid = "ERR_INVALID_ARGUMENT";
+    const tooDeep = "ERR_UNSERIALIZABLE_VALUE";
     const cases = [
       ...["null", "7", "[]", "{}", '"text"', deep].map((body) => ["a", body, invalid]),
       ["a", '{"workflow": "echo", "\\u0000\\ud800\\u2026": 1}', invalid],
       ["a", '{"workflow": "echo", "input": 12345678901234567891}', invalid],
-      ["a", `{"workflow": "echo", "input": ${deep}}`, "ERR_UNSERIALIZABLE_VALUE"],
-      ["a", `{"workflow": "echo", "values": "exact", "input": {"json": ${deep}}}`, invalid],
+      ["a", `{"workflow": "echo", "input": ${deep}}`, tooDeep],
+      ["a", `{"workflow": "echo", "values": "exact", "input": {"json": ${deep}}}`, tooDeep],
       ["a", { workflow: "echo", input: "x".repeat(1_500_000) }, "ERR_PAYLOAD_TOO_LARGE"],
       ["a", { workflow: "echo", input: "x".repeat(10_000_000) }, "ERR_PAYLOAD_TOO_LARGE"],
       ["a", { workflow: "echo", update: { name: "u", updateId: "1" } }, invalid],
