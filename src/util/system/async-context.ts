@@ -11,10 +11,14 @@ import { AsyncResource } from "node:async_hooks";
 
 const TYPE = "raftwork";
 /**
- * Descriptions of the symbols under which a resource has its stores: with
- * `--no-async-context-frame`, and without it.
+ * Descriptions of the symbols under which a resource has its stores: by default, and with
+ * `--no-async-context-frame`, where it depends on the version of Node.js.
  */
-const STORE_KEYS = new Set<string | undefined>(["kResourceStore", "context_frame"]);
+const STORE_KEYS = new Set<string | undefined>([
+  "context_frame",
+  "kAsyncLocalStorageContext",
+  "kResourceStore",
+]);
 
 const root = new AsyncResource(TYPE);
 for (const key of Object.getOwnPropertySymbols(root)) {
