@@ -351,13 +351,13 @@ describe.each(["npm", "pnpm"] as const)("installed with %s", (manager) => {
   });
 
   // Last, because it changes the installed packages.
-  describe("on Nest 12", () => {
+  describe("on Nest 11", () => {
     beforeAll(async () => {
       const packages = [
-        "common@12.8.0",
-        "core@12.8.0",
-        "platform-express@12.6.3",
-        "typeorm@12.0.3",
+        "common@11.2.16",
+        "core@11.2.16",
+        "platform-express@11.2.16",
+        "typeorm@11.0.3",
       ];
       await shop.manage("remove", "@nestjs/testing");
       await shop.manage(
