@@ -188,9 +188,15 @@ function floatingCall(source: Source, call: Node): string | undefined {
   return `The function does not wait for this \`${method}\`. Await it, return it or keep its promise.`;
 }
 
+function replacementFor(path: string): string | undefined {
+  if (ID_PACKAGES.test(path)) return "ctx.uuid()";
+  if (path.startsWith("Temporal.Now.")) return "Temporal.Instant.fromEpochMilliseconds(ctx.now())";
+  return NON_DETERMINISTIC_CALLS.get(path);
+}
+
 function nonDeterministicCall(source: Source, call: Node): string | undefined {
   const path = pathOf(source, child(call, "callee")).replace(ALIASES, "");
-  const advice = ID_PACKAGES.test(path) ? "ctx.uuid()" : NON_DETERMINISTIC_CALLS.get(path);
+  const advice = replacementFor(path);
   const isGivenDate = call.type === "NewExpression" && call.arguments?.length !== 0;
   if (advice === undefined || isGivenDate || placeOf(source, call, true) !== "workflow")
     return undefined;
