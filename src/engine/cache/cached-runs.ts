@@ -457,7 +457,7 @@ export class CachedRuns {
    * history.
    */
   #mustWaitAfterGrowth(slot: RunSlot, { command }: RunEvent): boolean {
-    if (slot.bytes < 2 * slot.enteredBytes || slot.tasks.size > 0) return false;
+    if (slot.tasks.size > 0 || !this.#eviction.hasDoubled(slot)) return false;
     if (command.type === "Update" || !this.#eviction.isShortBecauseOf(slot)) return false;
     const { log, runs } = this.#options;
     const isExempt = (_: RunSlot, { key }: Operation): boolean =>
@@ -626,9 +626,9 @@ function waitsForMemory(slot: RunSlot): boolean {
   return slot.progress.state === "backlog" && (slot.isWoken || !isQueued);
 }
 
-function abandonTasks({ tasks }: RunSlot): void {
-  for (const task of tasks.values()) task.abandon(EVICTED);
-  tasks.clear();
+function abandonTasks(slot: RunSlot): void {
+  for (const task of slot.tasks.values()) task.abandon(EVICTED);
+  slot.removeAllTasks();
 }
 
 /** Notes how much heap the input in a run's first event takes. */

@@ -21,7 +21,7 @@
 import type { ActiveRun } from "../../machine/base/effects.ts";
 import { hasUnadopted } from "../../machine/forks/adoption.ts";
 import { deferredAfter } from "../../machine/operations/queues.ts";
-import { ChurnSet } from "../../util/collections/churn-map.ts";
+import { ChurnMap } from "../../util/collections/churn-map.ts";
 import type { Heap } from "../../util/system/heap.ts";
 import type { Scheduler, TimerHandle } from "../../util/system/scheduler.ts";
 import type { Operation } from "../execution/operations/operation.ts";
@@ -47,6 +47,21 @@ export interface EvictionOptions {
   readonly evict: (slot: RunSlot) => void;
   /** Called after each trim, so that waiting runs can take the room that it has made. */
   readonly trimmed: () => void;
+}
+
+/** What is known of a run only while it is cached. */
+interface CacheEntry {
+  /** Number of the sweep in which the run was last active. */
+  activeAt: number;
+  /** Bytes that the run counts towards the cache's limit. */
+  bytes: number;
+  /**
+   * The part of `bytes` that has been added since the run's last turn, and so is not decoded into
+   * the heap yet.
+   */
+  loadingBytes: number;
+  /** Size of the run when it last entered the cache. */
+  enteredBytes: number;
 }
 
 /** A cached run can take several times the size of its history. */
@@ -75,12 +90,12 @@ const TRIM_TO = 0.95;
  */
 export class Eviction {
   readonly #options: EvictionOptions;
-  readonly #cached = new ChurnSet<RunSlot>();
+  readonly #cached = new ChurnMap<RunSlot, CacheEntry>();
   readonly #sweepMs: number;
   #bytes = 0;
   /** The part of `#bytes` that each workflow's runs take. */
   readonly #bytesByWorkflow = new Map<string, number>();
-  /** The sum of `RunSlot.loadingBytes`. */
+  /** The sum of `CacheEntry.loadingBytes`. */
   #loadingBytes = 0;
   #sweeps = 0;
   /**
@@ -127,6 +142,12 @@ export class Eviction {
     return bytes > this.#options.maxResidentBytes && this.isShortOfMemory;
   }
 
+  /** True if a cached run has at least doubled in size since it entered the cache. */
+  hasDoubled(slot: RunSlot): boolean {
+    const entry = this.#cached.get(slot);
+    return entry !== undefined && slot.bytes >= 2 * entry.enteredBytes;
+  }
+
   /**
    * Returns how much of the cache a run takes, in millionths: by count or by bytes, whichever is
    * more.
@@ -142,21 +163,28 @@ export class Eviction {
    */
   entered(slot: RunSlot): void {
     if (this.#stopped) return;
-    this.#cached.add(slot);
-    slot.cachedBytes ??= 0;
+    const entry = this.#cached.get(slot) ?? {
+      activeAt: 0,
+      bytes: 0,
+      loadingBytes: 0,
+      enteredBytes: 0,
+    };
+    this.#cached.set(slot, entry);
     this.active(slot);
-    slot.enteredBytes = slot.bytes;
-    this.#setLoading(slot, slot.bytes);
+    entry.enteredBytes = slot.bytes;
+    this.#setLoading(entry, slot.bytes);
     this.#armSweep();
     this.#armTrim();
   }
 
   /** Called after each turn. Restarts the run's idle time. */
   active(slot: RunSlot): void {
-    slot.activeAt = this.#sweeps;
     this.#activity += 1;
-    this.grew(slot);
-    this.#setLoading(slot, 0);
+    const entry = this.#cached.get(slot);
+    if (entry === undefined) return;
+    entry.activeAt = this.#sweeps;
+    this.#resize(slot, entry);
+    this.#setLoading(entry, 0);
   }
 
   /**
@@ -164,19 +192,25 @@ export class Eviction {
    * wait long for their turns.
    */
   grew(slot: RunSlot): void {
-    const { cachedBytes, bytes } = slot;
-    if (cachedBytes === null || cachedBytes === bytes) return;
-    this.#addBytes(slot, bytes - cachedBytes);
-    slot.cachedBytes = bytes;
-    this.#setLoading(slot, slot.loadingBytes + bytes - cachedBytes);
-    if (this.#bytes > this.#options.maxResidentBytes) this.#armTrim();
+    const entry = this.#cached.get(slot);
+    if (entry !== undefined) this.#resize(slot, entry);
   }
 
   left(slot: RunSlot): void {
+    const entry = this.#cached.get(slot);
+    if (entry === undefined) return;
     this.#cached.delete(slot);
-    this.#addBytes(slot, -(slot.cachedBytes ?? 0));
-    slot.cachedBytes = null;
-    this.#setLoading(slot, 0);
+    this.#addBytes(slot, -entry.bytes);
+    this.#setLoading(entry, 0);
+  }
+
+  #resize(slot: RunSlot, entry: CacheEntry): void {
+    const addedBytes = slot.bytes - entry.bytes;
+    if (addedBytes === 0) return;
+    this.#addBytes(slot, addedBytes);
+    entry.bytes += addedBytes;
+    this.#setLoading(entry, entry.loadingBytes + addedBytes);
+    if (this.#bytes > this.#options.maxResidentBytes) this.#armTrim();
   }
 
   #addBytes({ run: { workflowName } }: RunSlot, bytes: number): void {
@@ -184,9 +218,9 @@ export class Eviction {
     this.#bytesByWorkflow.set(workflowName, (this.#bytesByWorkflow.get(workflowName) ?? 0) + bytes);
   }
 
-  #setLoading(slot: RunSlot, bytes: number): void {
-    this.#loadingBytes += bytes - slot.loadingBytes;
-    slot.loadingBytes = bytes;
+  #setLoading(entry: CacheEntry, bytes: number): void {
+    this.#loadingBytes += bytes - entry.loadingBytes;
+    entry.loadingBytes = bytes;
   }
 
   /**
@@ -263,9 +297,9 @@ export class Eviction {
     readonly bytesMin?: number;
   }): void {
     const { isAnchored, evict } = this.#options;
-    for (const slot of this.#cached) {
+    for (const [slot, { activeAt, bytes }] of this.#cached) {
       if (isEnough()) return;
-      if (this.#sweeps - slot.activeAt < sweeps || (slot.cachedBytes ?? 0) < bytesMin) continue;
+      if (this.#sweeps - activeAt < sweeps || bytes < bytesMin) continue;
       if (!isAnchored(slot)) continue;
       this.left(slot);
       evict(slot);

@@ -296,7 +296,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
 
   /** Drops the task of an operation whose outcome has been applied. */
   settled(slot: RunSlot, key: string): void {
-    slot.tasks.delete(key);
+    slot.removeTask(key);
     // The operation stays pending until the function consumes the event. The flag keeps it from
     // getting another task meanwhile.
     const operation = this.term === null ? undefined : slot.executor?.operations.get(key);
@@ -524,7 +524,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
       // A timer that is in the state needs no task, because `#timers` fires it.
       if (work.type === "timer" && timedOperation(slot.run, key) !== undefined) return;
       const task = createTask(slot, operation, this.term, this);
-      slot.tasks.set(key, task);
+      slot.addTask(key, task);
       if (work.type === "send") executor?.signals.taken?.started(operation);
       task.start();
     }
@@ -573,7 +573,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
       known?.deadline === null &&
       hasStarted({ slot, operation }, known, task) !== "no";
     if (task !== undefined) {
-      slot.tasks.delete(key);
+      slot.removeTask(key);
       task.abandon(scope.cancelledBy ?? new CancelledError({ what: "The operation", reason: "" }));
     }
     // A fork must not repeat an `atMostOnce` step that was cut off in flight, so evidence of the
@@ -634,7 +634,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
       // A step that the replay has not created loses its task but keeps its recorded start, as it
       // does under a new leader. Corrected code then goes on counting its attempts.
       if (!operations.isCreated(key)) {
-        slot.tasks.delete(key);
+        slot.removeTask(key);
         task.abandon(new CancelledError({ what: "The operation", reason: "" }));
       } else this.#release(slot, task.operation);
     }
@@ -650,7 +650,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     if (slot.evictedSteps !== null) this.backlog.remove(slot);
     if (slot.tasks.size === 0) return;
     const tasks = [...slot.tasks.values()];
-    slot.tasks.clear();
+    slot.removeAllTasks();
     for (const task of tasks) this.#leaveQueue(task);
     for (const task of tasks) task.abandon(reason);
   }

@@ -131,11 +131,12 @@ export class OwnProposals {
  * Blocks a run whose command was refused. Its task is dropped, so that a retry of the run starts a
  * new one.
  */
-function blockRun({ tasks, executor }: RunSlot, command: Command, refusal: Error): void {
-  const task = "key" in command ? tasks.get(command.key) : undefined;
+function blockRun(slot: RunSlot, command: Command, refusal: Error): void {
+  const { executor } = slot;
+  const task = "key" in command ? slot.tasks.get(command.key) : undefined;
   // Deferred, because the task and the dispatcher are in the middle of their work.
   queueMicrotask(() => {
-    if (task !== undefined) tasks.delete(task.operation.key);
+    if (task !== undefined) slot.removeTask(task.operation.key);
     task?.abandon(refusal);
     executor?.block(refusal);
   });

@@ -2,7 +2,8 @@
  * This node's in-memory data for one active run, in addition to its record: the executor and the
  * leader's tasks.
  *
- * A suspended run has no slot, because there may be a million of them.
+ * A suspended run has no slot, because there may be a million of them. A run in the backlog keeps
+ * its slot, so data that only a cached run needs does not belong here.
  */
 
 import type { ActiveRun } from "../../../machine/base/effects.ts";
@@ -27,12 +28,15 @@ export interface SettledWaiter {
   readonly isQuery?: true;
 }
 
+/** A run's tasks by operation key, for reading. */
+type Tasks = Omit<SmallMap<Task>, "set" | "delete" | "clear">;
+
+const NO_TASKS: Tasks = new SmallMap();
+
 /** Outlives the run's executors, so that tasks and waiters survive an eviction or a replay. */
 export class RunSlot {
   readonly run: ActiveRun;
   readonly progress: RunProgress;
-  /** The leader's tasks for this run, by operation key. */
-  readonly tasks: SmallMap<Task> = new SmallMap();
   /** Null while the run is out of memory, or its definition is not registered. */
   executor: RunExecutor | null = null;
   /**
@@ -88,20 +92,6 @@ export class RunSlot {
    */
   metadata: RunMetadata | undefined = undefined;
   /**
-   * Number of the cache's periodic sweep in which the run was last active. The cache evicts runs
-   * that have been idle for enough sweeps.
-   */
-  activeAt = 0;
-  /** Bytes that the run counts towards the cache's limit; null while it is not cached. */
-  cachedBytes: number | null = null;
-  /**
-   * The part of `cachedBytes` that has been added since the run's last turn, and so is not decoded
-   * into the heap yet.
-   */
-  loadingBytes = 0;
-  /** Size of the run when it last entered the cache. */
-  enteredBytes = 0;
-  /**
    * Heap that the objects and arrays of the run's input take; 0 until this node has seen the input.
    */
   inputObjectBytes = 0;
@@ -110,12 +100,32 @@ export class RunSlot {
    * slot.
    */
   onSettled: SettledWaiter[] | null = null;
+  /** Null on a follower and after an eviction, which saves a map for each slot. */
+  #tasks: SmallMap<Task> | null = null;
   #term: RunTerm | null = null;
   #runId: Uint8Array | null = null;
 
   constructor(run: ActiveRun, progress: RunProgress = new RunProgress()) {
     this.run = run;
     this.progress = progress;
+  }
+
+  /** The leader's tasks for this run. */
+  get tasks(): Tasks {
+    return this.#tasks ?? NO_TASKS;
+  }
+
+  addTask(key: string, task: Task): void {
+    (this.#tasks ??= new SmallMap()).set(key, task);
+  }
+
+  removeTask(key: string): void {
+    this.#tasks?.delete(key);
+  }
+
+  removeAllTasks(): void {
+    this.#tasks?.clear();
+    this.#tasks = null;
   }
 
   /**
