@@ -446,6 +446,15 @@ export function checkExecution(
   options: RuntimeOptions<AnyLogger>,
   isProduction: boolean,
 ): ExecutionOptions {
+  // npm only warns about `engines`, and an old Node.js would fail much later, in the first update.
+  // This goes by what is missing, because Bun and Deno report versions of their own choice.
+  if (typeof Promise.withResolvers !== "function") {
+    throw new InvalidArgumentError({
+      field: "the version of Node.js",
+      expected: "26 or later",
+      found: process.version,
+    });
+  }
   // Call sites and pino set properties of Error.
   if (Object.isFrozen(Error)) {
     const expected = "without --frozen-intrinsics";

@@ -196,10 +196,14 @@ test("open refuses frozen intrinsics, before a run can fail because of them", as
   expect(stdout).toContain("ERR_INVALID_ARGUMENT");
 });
 
+test("open refuses a Node.js that lacks what updates need, and names the version to install", async () => {
+  const { stderr } = await start(`delete Promise.withResolvers; ${REAL}`).ended;
+  expect(stderr).toMatch(/InvalidArgumentError: .*version of Node.js.*26 or later/);
+});
+
 test("open names the permission model when that denies the native module", async () => {
-  const isStable = process.allowedNodeEnvironmentFlags.has("--permission");
-  const flags = [isStable ? "--permission" : "--experimental-permission"];
-  const { stderr } = await start(REAL, [...flags, "--allow-fs-read=*", "--allow-fs-write=*"]).ended;
+  const flags = ["--permission", "--allow-fs-read=*", "--allow-fs-write=*"];
+  const { stderr } = await start(REAL, flags).ended;
   expect(stderr).toMatch(/InvalidArgumentError: .*without the permission model/);
 });
 
