@@ -274,8 +274,9 @@ export class RunChecks implements RunObserver {
   #checkTimeout(scope: Scope): void {
     this.#timedOut = null;
     const { call, isLive, operations } = this.#executor;
-    // Once the function has ended, a scope's calls may be left unanswered on purpose.
-    if (isLive && !call.hasEnded && !operations.hasInside(scope))
+    // A run that is ending leaves the calls of its scopes unanswered on purpose.
+    const isEnding = call.ending !== null || call.isCleaningUp;
+    if (isLive && !isEnding && !operations.hasInside(scope))
       this.foundMistake(IDLE_TIMEOUT, { keys: [scope.path] });
   }
 

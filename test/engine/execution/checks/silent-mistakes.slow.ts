@@ -268,6 +268,10 @@ describe("a scope that times out", () => {
         const started = await ctx.startChild(child);
         await timed(ctx, () => started.waitForCompletion());
       },
+      "a sleep on the outer context in a handler that outlives the function": async (ctx) => {
+        ctx.onSignal("a", (own) => timed(own, () => own.sleep("1h")));
+        await ctx.sleep("310s");
+      },
     },
     right: {
       "a wait on its own context": (ctx) => timed(ctx, (own) => own.waitForSignal("never")),
