@@ -231,6 +231,14 @@ describe("calls that are made together", () => {
     const starts = await Promise.all(numbers(2).map((n) => client.startWorkflow(double, n)));
     expect([starts.length, paths]).toEqual([2, ["/calls"]]);
   });
+
+  test("are sent with the default fetch while every timer but setImmediate is faked", async () => {
+    const { client, paths } = await warmClient((await openNode()).url);
+    vi.useFakeTimers({ toNotFake: ["setImmediate", "nextTick", "queueMicrotask"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const starts = await Promise.all(numbers(2).map((n) => client.startWorkflow(double, n)));
+    expect([starts.length, paths]).toEqual([2, ["/calls"]]);
+  });
 });
 
 describe("a call keeps a request of its own", () => {
