@@ -197,10 +197,10 @@ export interface StepContext {
  * the workflow's variables, but must not assign them or leave local files for other steps.
  *
  * The workflow gets a copy of the result: plain data, which may contain Date, Map, Set, BigInt,
- * URL, RegExp, Buffer, ArrayBuffer, typed arrays and built-in errors. Non-enumerable fields are
- * omitted, as with JSON and structuredClone. An instance of another class becomes a plain object if
- * it has only fields. If it has methods, it is rejected unless `registerType` has registered its
- * class.
+ * URL, RegExp, Buffer, ArrayBuffer, typed arrays (except Float16Array) and built-in errors.
+ * Non-enumerable fields are omitted, as with JSON and structuredClone. An instance of another class
+ * becomes a plain object if it has only fields. If it has methods, it is rejected unless
+ * `registerType` has registered its class.
  */
 export type StepFn<T> = (step: StepContext) => T | Promise<T>;
 
