@@ -352,7 +352,7 @@ export class FunctionExecution {
     const causes = this.#causes;
     if (ending.type === "RunFail" && ending.kind === "cancelled") {
       this.#record({ cancelledHandler: causes.cancelledHandler ?? ending });
-    } else if (scope.cancelledBy === null || !isCancellation(error)) {
+    } else if (scope.cancelledBy === null || !isCancellation(error, this.rules)) {
       this.useThrows().open(error);
       if (!this.rules.waitsForCleanUp) this.#state = { type: "ended", causes, ending };
       else this.#record({ failedHandler: causes.failedHandler ?? ending });
@@ -389,7 +389,7 @@ export class FunctionExecution {
     const causes = { ...this.#causes, end, encodedEnd };
     if (this.#state.type !== "running") this.#record(causes);
     else this.#state = { type: "waitingForHandlers", causes, hasCleanUp: false };
-    if (end.type === "returned" || !isCancellation(end.error))
+    if (end.type === "returned" || !isCancellation(end.error, this.rules))
       this.#executor.signals.taken?.functionEnded();
     this.#cancelHandlers();
     this.#advance();
@@ -483,15 +483,15 @@ export class FunctionExecution {
     const { run, runId, consumedThrough, settings, continuation } = this.#executor;
     const isCancelled = continuation.consumedCancel !== null;
     const limitBytes = payloadLimit(run, settings.payloadBytesMax);
-    const { recordsCalls, keepsRetriedWork } = this.rules;
-    const tellsParent = keepsRetriedWork && this.#executor.run.is("hasParent");
+    const { rules } = this;
+    const tellsParent = rules.keepsRetriedWork && this.#executor.run.is("hasParent");
     return {
       workflowId: run.workflowId,
       runId,
       consumedThrough,
       limitBytes,
       isCancelled,
-      recordsCalls,
+      rules,
       lastEffectKey: tellsParent ? this.#executor.operations.lastEffectKey : null,
     };
   }

@@ -8,6 +8,7 @@
 import { SagaFailedError } from "../../errors/index.ts";
 import { isOfBuiltIn } from "../../util/base/built-in.ts";
 import { utf8Size } from "../base/names.ts";
+import type { ReplayRules } from "../base/replay-rules.ts";
 import type { Failure } from "../commands/command.ts";
 import {
   classNamesOf,
@@ -147,6 +148,33 @@ export function matchesError(
 /** True if an error or one of its causes has this code. */
 export function hasCode(error: unknown, code: string): boolean {
   return someCause(error, (one) => read(one, "code") === code);
+}
+
+/**
+ * Returns the errors in a SuppressedError: that of each `using` whose disposal has thrown, and the
+ * one that was thrown before them. Returns none for any other value.
+ */
+export function suppressedPartsOf(error: unknown): unknown[] {
+  const parts: unknown[] = [];
+  let current = error;
+  while (parts.length < MATCH_DEPTH_MAX && isSuppressedError(current)) {
+    parts.push(read(current, "error"));
+    current = read(current, "suppressed");
+  }
+  return parts.length === 0 ? parts : [...parts, current];
+}
+
+/** True if an error is the given cancellation, or a SuppressedError that holds nothing else. */
+export function isOnly(error: unknown, cancellation: unknown, rules: ReplayRules): boolean {
+  if (error === cancellation) return true;
+  const parts = rules.cancelsThroughDisposal ? suppressedPartsOf(error) : [];
+  return parts.length > 0 && parts.every((part) => part === cancellation);
+}
+
+/** Goes by the fields, because the class may be another realm's, or a compiler's stand-in. */
+function isSuppressedError(value: unknown): value is Error {
+  if (!isInstance(value, Error)) return false;
+  return read(value, "error") !== undefined && read(value, "suppressed") !== undefined;
 }
 
 function someCause(error: unknown, matches: (error: object) => boolean): boolean {

@@ -14,7 +14,15 @@ import {
   parseDuration,
   parseTimeLeft,
 } from "../../util/text/duration.ts";
-import { errorOf, failureOf, hasCode, isInstance, matchesError, read } from "./failure.ts";
+import {
+  errorOf,
+  failureOf,
+  hasCode,
+  isInstance,
+  matchesError,
+  read,
+  suppressedPartsOf,
+} from "./failure.ts";
 
 /** How a step is retried. */
 export interface RetryPolicy {
@@ -242,10 +250,10 @@ function refusalOf(
   error: unknown,
 ): RetryDecision | null {
   // Not by name: an application may have its own class named NonRetryableError.
-  if (hasCode(error, "ERR_NON_RETRYABLE")) return fail("nonRetryableErrors");
-  for (const kind of policy.nonRetryableErrors) {
-    if (matchesError(error, kind)) return fail("nonRetryableErrors");
-  }
+  const isFinal = (one: unknown): boolean =>
+    hasCode(one, "ERR_NON_RETRYABLE") ||
+    policy.nonRetryableErrors.some((kind) => matchesError(one, kind));
+  if (isFinal(error) || suppressedPartsOf(error).some(isFinal)) return fail("nonRetryableErrors");
   // After the last attempt, `shouldRetry` could change only the reason. But an error that it
   // refuses must not park.
   const isLast = attempt >= policy.maximumAttempts && policy.whenExhausted !== "park";

@@ -12,6 +12,7 @@ import {
   type OtherCauses,
 } from "../../../src/engine/execution/run-state.ts";
 import { CancelledError, SagaFailedError } from "../../../src/errors/index.ts";
+import { REPLAY_RULES, rulesOf } from "../../../src/model/base/replay-rules.ts";
 import { decodePayload } from "../../../src/model/values/payload-codec.ts";
 
 const OPTIONS = {
@@ -20,6 +21,7 @@ const OPTIONS = {
   consumedThrough: 7,
   limitBytes: 1000,
   isCancelled: true,
+  rules: rulesOf(REPLAY_RULES),
 };
 
 const sagaError = (sagaName: string): SagaFailedError =>

@@ -16,6 +16,7 @@ import {
 } from "../../../errors/index.ts";
 import { historyLimitStatus } from "../../../model/base/limits.ts";
 import type { RunStatusName } from "../../../model/base/names.ts";
+import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import type {
   Command,
   Outcome,
@@ -28,7 +29,7 @@ import type {
   Update,
 } from "../../../model/commands/command.ts";
 import { isFullHistory } from "../../../model/commands/run-commands.ts";
-import { failureOf, isInstance } from "../../../model/failures/failure.ts";
+import { failureOf, isInstance, suppressedPartsOf } from "../../../model/failures/failure.ts";
 import { copyUnchecked } from "../../../model/values/deep-copy.ts";
 import {
   encodeChecked,
@@ -85,12 +86,7 @@ export interface EndingOptions extends RunRef {
    * the run as cancelled, not failed.
    */
   readonly isCancelled: boolean;
-  /**
-   * The replay rule under which a failure names the operations that caused it, so that a fork can
-   * start there.
-   * @defaultValue false
-   */
-  readonly recordsCalls?: boolean;
+  readonly rules: ReplayRules;
   /**
    * In a child run, the key of its last step or call to another run. If that operation did not
    * cause the failure, it may have been a refund, and `hasGoneOn` tells the parent that earlier
@@ -117,9 +113,9 @@ export function encodeEnding(end: FunctionEnd, options: EndingOptions): RunEndin
 }
 
 function failedEnding(error: unknown, options: EndingOptions): RunFail {
-  const { workflowId, runId, consumedThrough, isCancelled, lastEffectKey = null } = options;
-  const kind = isCancelled && isCancellation(error) ? "cancelled" : "failed";
-  const failedBy = options.recordsCalls === true ? sourcesOf(error) : [];
+  const { workflowId, runId, consumedThrough, isCancelled, rules, lastEffectKey = null } = options;
+  const kind = isCancelled && isCancellation(error, rules) ? "cancelled" : "failed";
+  const failedBy = rules.recordsCalls ? sourcesOf(error) : [];
   const named = failedBy.length > 0 ? { failedBy } : null;
   return {
     type: "RunFail",
@@ -199,17 +195,18 @@ export function isRunEnding({ type }: Command): boolean {
 const DEPTH_MAX = 16;
 
 /**
- * True for a CancelledError, an error caused by one, and an AggregateError (Promise.any) of only
- * those. A saga that could not be undone counts as a failure.
+ * True for a CancelledError, an error caused by one, and an AggregateError (Promise.any) or a
+ * SuppressedError (`await using`) of only those. A saga that could not be undone counts as a
+ * failure.
  */
-export function isCancellation(error: unknown, depth = 0): boolean {
+export function isCancellation(error: unknown, rules: ReplayRules, depth = 0): boolean {
   if (isInstance(error, CancelledError)) return true;
   if (depth > DEPTH_MAX || !isInstance(error, Error)) return false;
   if (isInstance(error, SagaFailedError)) return false;
-  if (isInstance(error, AggregateError) && error.errors.length > 0) {
-    return error.errors.every((inner) => isCancellation(inner, depth + 1));
-  }
-  return isCancellation(error.cause, depth + 1);
+  const suppressed = rules.cancelsThroughDisposal ? suppressedPartsOf(error) : [];
+  const parts: unknown[] = isInstance(error, AggregateError) ? error.errors : suppressed;
+  const causes = parts.length > 0 ? parts : [error.cause];
+  return causes.every((cause) => isCancellation(cause, rules, depth + 1));
 }
 
 /** Returns the SagaFailedError that an error is or was caused by; null if there is none. */

@@ -13,7 +13,7 @@ import { CancelledError, SagaFailedError, WorkflowContinuedError } from "../../.
 import { parseOperationKey } from "../../../model/base/operation-key.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import { UNDOES_UNNAMED } from "../../../model/commands/fields/call-facts.ts";
-import { isInstance } from "../../../model/failures/failure.ts";
+import { isInstance, isOnly } from "../../../model/failures/failure.ts";
 import { SagaCleanUp } from "../operations/clean-up.ts";
 import type { StepWork } from "../operations/operation.ts";
 import { suppressUnhandled } from "../operations/promise-listeners.ts";
@@ -255,7 +255,7 @@ export function runSaga<T>(calls: ScopeOperations, { name, outer, run }: SagaCal
         executor.cleanUp.uncaught(error, calls.scope);
       }
       if (scope.saga?.isAbandoned === true && calls.scope.cancelledBy === null) return forever();
-      if (fork === null || error !== fork.undoneError) throw error;
+      if (fork === null || !isOnly(error, fork.undoneError, executor.call.rules)) throw error;
       // A fork has undone this saga only because its source did. Delay this artificial error until
       // all sagas are undone, so that the error that ended the source can end the function first.
       return executor.cleanUp

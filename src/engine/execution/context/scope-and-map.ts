@@ -13,7 +13,7 @@ import {
   ScopeTimeoutError,
 } from "../../../errors/index.ts";
 import type { AfterFailure } from "../../../model/commands/fields/call-facts.ts";
-import { isInstance } from "../../../model/failures/failure.ts";
+import { isInstance, isOnly } from "../../../model/failures/failure.ts";
 import { cameFrom } from "../operations/error-sources.ts";
 import { NEVER, type Operation } from "../operations/operation.ts";
 import { countedAs, type Scope, scopeSegment } from "../operations/scope.ts";
@@ -134,7 +134,8 @@ async function runInside<T>(executor: ContextHost, parent: Scope, call: ScopeCal
     return result;
   } catch (error) {
     const timedOut = deadline?.cancelledBy();
-    if (deadline === null || timedOut === undefined || error !== timedOut) throw error;
+    if (deadline === null || timedOut === undefined) throw error;
+    if (!isOnly(error, timedOut, executor.call.rules)) throw error;
     const cause = executor.call.rules.timeoutHasNoCause ? null : { cause: error };
     const timeout = new ScopeTimeoutError({ scopeName: name, timeoutMs: timeoutMs ?? 0, ...cause });
     throw cameFrom(timeout, deadline.operation.key);

@@ -1,12 +1,14 @@
 /** What the verdict on a run's messages reads of that run. */
 
 import type { ActiveRun } from "../../../machine/base/effects.ts";
+import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import type { SeqRange } from "../../../model/commands/command.ts";
 import type { Operations } from "../operations/operation-table.ts";
 import type { EventPosition, Signals } from "./signals.ts";
 
 /** How far the function has got. `FunctionExecution` describes the members. */
 export interface MessagesFunction {
+  readonly rules: ReplayRules;
   readonly isCalled: boolean;
   readonly hasEnded: boolean;
   readonly isCleaningUp: boolean;

@@ -10,6 +10,7 @@ import type { RunStatusName } from "../../../model/base/names.ts";
 import type { UnhandledReason } from "../../../model/base/unhandled-reason.ts";
 import type { RunUnhandled, SeqRange } from "../../../model/commands/command.ts";
 import type { MessageRange } from "../../../model/commands/fields/message-ranges.ts";
+import { isOnly } from "../../../model/failures/failure.ts";
 import type { Scope } from "../operations/scope.ts";
 import type { MessagesHost } from "./messages-host.ts";
 import type { ReceivedSignal } from "./signals.ts";
@@ -107,7 +108,7 @@ export function callHandler<T>(
   const threw = (error: unknown): void => {
     // A cancelled handler may wrap the cancellation in any error.
     messages.handlerEnded(message, scope.path, scope.cancelledBy ? "cancelled" : "failed");
-    if (error !== scope.cancelledBy) return;
+    if (!isOnly(error, scope.cancelledBy, executor.call.rules)) return;
     const { seq: cancelSeq, heldFrom = Infinity } = executor.continuation.consumedCancel ?? {};
     const wasDeferred = executor.consumedThrough === cancelSeq && consumedThrough >= heldFrom;
     if (isLate && (wasDeferred || executor.consumedThrough === consumedThrough))

@@ -213,14 +213,16 @@ describeModes(MODES, (mode, test) => {
     expect(ledger.text).toBe("hold charge release refund hold charge ship");
   });
 
-  for (const next of ["ships", "returns"]) {
+  for (const next of ["ships", "returns", "unlocks"]) {
     test(`fork: while it finishes a compensation, a refunded saga beside it never ${next}`, async () => {
       const ledger = new Ledger("ship", "refund");
       const other = (ctx: WorkflowContext): Promise<void> =>
         ctx.saga("other", async (saga) => {
+          const lock = { [Symbol.asyncDispose]: () => saga.step("unlock", () => {}) };
+          await using _lock = next === "unlocks" ? lock : null;
           await saga.step("book", ledger.step("book"), { compensate: ledger.undo("unbook") });
           await saga.step("pack", () => runtime.sleep("10s"), { compensate: () => {} });
-          if (next === "ships") await saga.step("send", ledger.step("send"));
+          if (next !== "returns") await saga.step("send", ledger.step("send"));
         });
       const workflow = flow((ctx) =>
         Promise.all([

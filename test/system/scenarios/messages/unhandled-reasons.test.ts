@@ -71,15 +71,26 @@ test.each([
   expect(await listed()).toMatchObject([{ reason: "neverReceived" }]);
 });
 
-test("handlerCancelled: a signal comes during the clean-up, whose handlers are cancelled", async () => {
-  const { start, deposit, listed } = await open(async (ctx) => {
-    ctx.onSignal("deposit", creditsLater);
-    await ctx.scope("wait", (own) => own.sleep("1h"), { shield: true });
-  });
-  await (await start()).cancel();
-  await deposit("a");
-  expect(await listed()).toMatchObject([{ reason: "handlerCancelled" }]);
-});
+async function creditsWithLock(own) {
+  await using _lock = { [Symbol.asyncDispose]: () => own.step("unlock", () => {}) };
+  await creditsLater(own);
+}
+
+test.each([
+  { which: "plain", handler: creditsLater },
+  { which: "disposing", handler: creditsWithLock },
+])(
+  "handlerCancelled: a signal comes during the clean-up, which cancels its $which handler",
+  async ({ handler }) => {
+    const { start, deposit, listed } = await open(async (ctx) => {
+      ctx.onSignal("deposit", handler);
+      await ctx.scope("wait", (own) => own.sleep("1h"), { shield: true });
+    });
+    await (await start()).cancel();
+    await deposit("a");
+    expect(await listed()).toMatchObject([{ reason: "handlerCancelled" }]);
+  },
+);
 
 test("callNotStarted: the signal's step waits in a queue when the run times out", async () => {
   const { runtime, start, deposit, listed } = await open(handling(creditsInQueue));
