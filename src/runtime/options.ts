@@ -439,13 +439,10 @@ export function checkOptions(
 }
 
 /**
- * Validates the options that control how runs are executed.
- * @throws {InvalidArgumentError} naming the option, the accepted values and the actual value.
+ * Refuses a process in which runs would fail.
+ * @throws {InvalidArgumentError} naming what to change.
  */
-export function checkExecution(
-  options: RuntimeOptions<AnyLogger>,
-  isProduction: boolean,
-): ExecutionOptions {
+function checkProcess(): void {
   // npm only warns about `engines`, and an old Node.js would fail much later, in the first update.
   // This goes by what is missing, because Bun and Deno report versions of their own choice.
   if (typeof Promise.withResolvers !== "function") {
@@ -464,6 +461,17 @@ export function checkExecution(
       found: "a frozen Error",
     });
   }
+}
+
+/**
+ * Validates the options that control how runs are executed.
+ * @throws {InvalidArgumentError} naming the option, the accepted values and the actual value.
+ */
+export function checkExecution(
+  options: RuntimeOptions<AnyLogger>,
+  isProduction: boolean,
+): ExecutionOptions {
+  checkProcess();
   const { historyEventsMax, historyBytesMax } = HISTORY_LIMITS;
   const verifyDeterminism = oneOf(
     "verifyDeterminism",
