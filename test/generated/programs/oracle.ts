@@ -7,6 +7,7 @@
  * for one call or run. So an exemption switches off nothing else, and is counted only where the
  * check would have failed. `tally.ts` bounds these counts.
  */
+import { originalOf } from "../../../src/api/descriptions/history-view.ts";
 import { ROOT_ID } from "./driver.ts";
 import { VOTES } from "./interpreter.ts";
 import {
@@ -494,11 +495,17 @@ class Facts {
     return child.cancellation !== undefined || !isCancelled;
   }
 
-  /** The run has recorded nothing between a cancel and an end that ignores it. */
+  /**
+   * The run has done nothing between a cancel and an end that ignores it. Messages arrive
+   * regardless, and so does the end of a child. But that of a cancelled child shows that the run
+   * has waited.
+   */
   #endsWithCancel({ status, history }: EndedRun): boolean {
-    const last = history
-      .slice(0, -1)
-      .findLast(({ type }) => type !== "Signal" && type !== "Update");
+    const last = history.slice(0, -1).findLast((event) => {
+      const command = originalOf(event)?.command;
+      if (command?.type === "ChildEnded") return command.status === "cancelled";
+      return event.type !== "Signal" && event.type !== "Update";
+    });
     return status !== "cancelled" && last?.type === "Cancel";
   }
 

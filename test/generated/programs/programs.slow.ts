@@ -140,6 +140,22 @@ test("a parent that has already failed terminates its child, although a cancel o
   expect(await violationsOf({ type: "program", root, actions }, 1)).toEqual([]);
 });
 
+test("a parent that has already failed terminates its child, although a cancel and another child's end overtake its own", async () => {
+  const next = [
+    { type: "node", undo: "compensate" },
+    { type: "flow", body: [{ type: "step" }] },
+  ] as const;
+  const body = [
+    { type: "graph", next },
+    { type: "throw" },
+    { type: "child", body: [{ type: "assign" }] },
+  ] as const;
+  const onDeposit = [{ type: "step" }] as const;
+  const root = { type: "workflow", body: [{ type: "all", body }], onDeposit } as const;
+  const actions = [{ type: "deposit" }, { type: "cancel", afterCalls: 5 }] as const;
+  expect(await violationsOf({ type: "program", root, actions }, 1)).toEqual([]);
+});
+
 test("a graph that continues as new during its undo reports a failed compensation", async () => {
   const next = [
     { type: "node", undo: "compensate" },
