@@ -2,6 +2,7 @@
  * Runs one program on a new runtime, performs its actions, waits until everything has ended, and
  * returns the ledger.
  */
+import { graphRunOf } from "../../../src/builtins/graph/graph-run.ts";
 import {
   type AnyWorkflow,
   defineWorkflow,
@@ -444,9 +445,23 @@ class Driver {
       for await (const event of run.history()) history.push(event);
       const ended = { ...(await run.describe()), history };
       ledger.runs.push(ended);
-      if (ended.status !== "completed" || !/graph/.test(ended.workflowName)) continue;
-      this.#noteState(ended, (await run.waitForCompletion()) as GraphState);
+      if (!/graph/.test(ended.workflowName)) continue;
+      if (ended.status === "terminated") await this.#noteOvertakenEnd(ended, run);
+      if (ended.status === "completed")
+        this.#noteState(ended, (await run.waitForCompletion()) as GraphState);
     }
+  }
+
+  /**
+   * A cancel can overtake the end of a graph whose nodes have all run, and a termination can follow
+   * before that end is proposed again. The graph's saga has completed all the same.
+   */
+  async #noteOvertakenEnd(ended: EndedRun, run: WorkflowRun): Promise<void> {
+    const cancelAt = ended.history.findIndex(({ type }) => type === "Cancel");
+    if (cancelAt !== ended.history.length - 2) return;
+    const { state } = await graphRunOf(run).getState();
+    if (this.#interpreter.hasAllResults(ended.workflowName, state as GraphState))
+      this.#ledger.notesOf(ended).sagas.set(ended.workflowId, "completed");
   }
 
   #checkReports({ onFailure }: Program): void {

@@ -720,6 +720,13 @@ export class Interpreter {
     });
   }
 
+  /** True if the state has the result of every node of the graph with this name. */
+  hasAllResults(workflowName: string, state: GraphState): boolean {
+    const graph = this.#definitions.keys().find((part) => this.#nameOf(part) === workflowName);
+    if (graph?.type !== "graph") return false;
+    return this.#nodesOf((graph as Graph).next, true).every(({ name }) => name in state);
+  }
+
   /** Registers the nodes of a `registeredGraph`. */
   register(registry: GraphRegistry, first: readonly GraphNode[]): void {
     for (const node of this.#nodesOf(first, false)) registry.registerNode(node as never);

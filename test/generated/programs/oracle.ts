@@ -427,7 +427,7 @@ class Facts {
   }
 
   #saga(run: EndedRun, path: string): string | undefined {
-    if (path === run.workflowId) return run.status;
+    if (path === run.workflowId) return this.ledger.notesOf(run).sagas.get(path) ?? run.status;
     return this.#partsOf(run).flatMap((part) => this.ledger.notesOf(part).sagas.get(path) ?? [])[0];
   }
 

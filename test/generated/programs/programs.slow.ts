@@ -74,6 +74,7 @@ for (const [seed, name] of [
   [1_204_728, "a fork drops a cancelled update whose sender saw only the end of the run"],
   [1_207_859, "a debounced run that has started takes no input, even before its step"],
   [1_217_276, "an update finds no handler in a run that is cancelled before it registers one"],
+  [2_701_100_857, "a parent terminates its child if a cancel and a sibling overtake its failure"],
 ] as const) {
   test(`${name} (--seed ${seed})`, async () => {
     expect((await outcomeOf(seed)).violations).toEqual([]);
@@ -140,16 +141,13 @@ test("a parent that has already failed terminates its child, although a cancel o
   expect(await violationsOf({ type: "program", root, actions }, 1)).toEqual([]);
 });
 
-test("a parent that has already failed terminates its child, although a cancel and another child's end overtake its own", async () => {
+test("a graph that has run all its nodes owes nothing if a cancel and a termination overtake its end", async () => {
   const next = [
     { type: "node", undo: "compensate" },
     { type: "flow", body: [{ type: "step" }] },
   ] as const;
-  const body = [
-    { type: "graph", next },
-    { type: "throw" },
-    { type: "child", body: [{ type: "assign" }] },
-  ] as const;
+  const child = { type: "child", body: [{ type: "assign" }] } as const;
+  const body = [{ type: "graph", next }, { type: "throw" }, child] as const;
   const onDeposit = [{ type: "step" }] as const;
   const root = { type: "workflow", body: [{ type: "all", body }], onDeposit } as const;
   const actions = [{ type: "deposit" }, { type: "cancel", afterCalls: 5 }] as const;
