@@ -14,6 +14,7 @@ import { IS_FULL } from "../../../support/suite.ts";
 import { buildRelease, inThisSuite, RELEASES, root } from "../support/releases.ts";
 
 const TIMEOUT_MS = 600_000;
+const TRACING = "@opentelemetry";
 
 interface Example {
   readonly name: string;
@@ -113,11 +114,20 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
 /** Makes `project` a user's project: the examples of a release, and the current package. */
 async function install(project: string, release: string): Promise<void> {
   await cp(join(release, "examples"), join(project, "examples"), { recursive: true });
-  await mkdir(join(project, "node_modules"));
-  await symlink(root, join(project, "node_modules/raftwork"));
+  // The program keeps the OpenTelemetry of its release. The package must find that copy as its
+  // peer, so it is copied and not linked.
+  const installed = join(project, "node_modules/raftwork");
+  await mkdir(join(installed, "node_modules"), { recursive: true });
+  for (const name of ["package.json", "lib", "proto"])
+    await cp(join(root, name), join(installed, name), { recursive: true });
+  for (const name of await readdir(join(root, "node_modules"))) {
+    if (name === TRACING) continue;
+    await symlink(join(root, "node_modules", name), join(installed, "node_modules", name));
+  }
+  await symlink(join(release, "node_modules", TRACING), join(project, "node_modules", TRACING));
   // An example starts the command by its path in a clone.
-  await symlink(join(root, "lib"), join(project, "lib"));
-  for (const name of ["@opentelemetry", "@types", "ai", "pg", "tsx", "valibot", "zod"]) {
+  await symlink(join(installed, "lib"), join(project, "lib"));
+  for (const name of ["@types", "ai", "pg", "tsx", "valibot", "zod"]) {
     await symlink(join(root, "node_modules", name), join(project, "node_modules", name));
   }
   await writeFile(join(project, "package.json"), '{ "type": "module" }');
