@@ -2,6 +2,7 @@
  * Goal: a run whose step waits for a slot takes so little memory that a leader with a heap of
  * 512 MiB holds half a million. Method: a node on a real disk and clock; the heap is measured.
  */
+import { setImmediate } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { defineWorkflow } from "../../../src/index.ts";
 import { temporaryDirectory } from "../../support/processes/directories.ts";
@@ -29,8 +30,14 @@ test(`a run whose step waits for a slot takes at most ${HEAP_PER_RUN_MAX} bytes 
     for (let at = 0; at < RUNS; at += AT_ONCE)
       await Promise.all(Array.from({ length: AT_ONCE }, start));
     await vi.waitUntil(() => core.group.cachedRunCount <= CACHED_RUNS, { timeout: 60_000 });
-    await saved();
-    return heapUsed();
+    // A save in progress holds megabytes, so the least of several readings counts.
+    const readings: number[] = [];
+    while (readings.length < 5) {
+      await saved();
+      await setImmediate();
+      readings.push(heapUsed());
+    }
+    return Math.min(...readings);
   };
   // The first half pays for compiled code and the node's own buffers.
   const before = await heapAfterMoreRuns();
