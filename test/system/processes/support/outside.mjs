@@ -10,8 +10,12 @@ export function clockMs() {
   return Number(process.hrtime.bigint()) / 1e6;
 }
 
-/** When somebody in this thread asked the time last, in the system's time. */
+/**
+ * When the code that is running first asked the time, in the system's time. Later readings do not
+ * count until the next microtask.
+ */
 let askedAtMs = clockMs();
+let hasAsked = false;
 
 /**
  * From now on it is known when somebody asks the time. Everything in the package that does asks
@@ -20,7 +24,11 @@ let askedAtMs = clockMs();
 export function watchClock() {
   const now = performance.now.bind(performance);
   performance.now = () => {
-    askedAtMs = clockMs();
+    if (!hasAsked) {
+      askedAtMs = clockMs();
+      hasAsked = true;
+      void Promise.resolve().then(() => (hasAsked = false));
+    }
     return now();
   };
 }
@@ -56,8 +64,8 @@ export class Outside {
       attempt,
       term,
       value,
-      // The check before a step's function asks the time, and then the function is called. However
-      // long the process stood still between the two, this is when it was checked.
+      // The check of the lease asks the time, and so does the start of the attempt. However long
+      // the process stood still between the two, the check was not earlier than this.
       notBeforeMs: askedAtMs,
     });
     return value;
