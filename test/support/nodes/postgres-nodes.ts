@@ -8,7 +8,6 @@
  * `now()` in a statement reads a virtual clock.
  */
 import { randomUUID } from "node:crypto";
-import { once } from "node:events";
 import { Duplex } from "node:stream";
 import { createBrotliCompress, createBrotliDecompress } from "node:zlib";
 import { Client, types } from "pg";
@@ -46,7 +45,7 @@ const TRIM = "delete from raftwork.log where idx < (select snapshot_idx from raf
 
 let server: Promise<PostgresServer> | null = null;
 /** The pumps of the open clusters. */
-const pumps = new Set<TestPump>();
+const pumps = new Set<Pick<TestPump, "hold">>();
 
 /** Stops the server that the first cluster has started. Idempotent. */
 export async function stopServer(): Promise<void> {
@@ -66,11 +65,15 @@ export async function connect(): Promise<Client> {
 }
 
 /** Snapshots are compressed in the thread pool, which must take no virtual time either. */
-function holdWhileCompressing(pump: TestPump): void {
+export function holdWhileCompressing(pump: Pick<TestPump, "hold">): void {
   for (const stream of pumps.size === 0 ? [createBrotliCompress(), createBrotliDecompress()] : []) {
-    Object.getPrototypeOf(stream.destroy()).end = function (this: Duplex, ...args: never) {
-      for (const each of pumps) each.hold(once(this, "close"));
-      return Duplex.prototype.end.apply(this, args);
+    // `brotliCompress` makes a stream of its own, and listens to its errors before any work.
+    Object.getPrototypeOf(stream.destroy()).on = function (this: Duplex, event: string, listener) {
+      if (event === "error") {
+        const closed = new Promise((resolve) => Duplex.prototype.on.call(this, "close", resolve));
+        for (const each of pumps) each.hold(closed);
+      }
+      return Duplex.prototype.on.call(this, event, listener);
     };
   }
   pumps.add(pump);
