@@ -21,7 +21,14 @@ import { invariant } from "../../util/base/assert.ts";
 import type { Logger } from "../../util/base/logger.ts";
 import type { Scheduler } from "../../util/system/scheduler.ts";
 import { IntervalTimer } from "../interval-timer.ts";
-import { canLead, successorOf } from "../members/transfer.ts";
+import { canLead, successorOf, transferToVoter } from "../members/transfer.ts";
+import type { WatchedGroup } from "./definition-watch.ts";
+
+interface WatchedDisk {
+  readonly isStalled: () => boolean;
+  /** The group that writes to the disk. */
+  readonly group: Pick<WatchedGroup, "drain" | "endDrain">;
+}
 
 export interface HostWatchOptions {
   /** Returns the time since the host's last sign of life, in ms. Never waits for the host. */
@@ -32,8 +39,8 @@ export interface HostWatchOptions {
    * to three quarters of this time if it is less than a second.
    */
   readonly timeoutMs: number;
-  /** @defaultValue never */
-  readonly isDiskStalled?: (() => boolean) | undefined;
+  /** Without it, only the host is watched. */
+  readonly disk?: WatchedDisk | undefined;
   readonly replica: Pick<Replica, "status" | "steer" | "appendWaiting">;
   /** Whether leadership may go to a voter, by its replica id. @defaultValue true for all */
   readonly mayLead?: ((replicaId: number) => boolean) | undefined;
@@ -98,7 +105,7 @@ export class HostWatch {
   }
 
   #check(): void {
-    const { unresponsiveForMs, timeoutMs, scheduler } = this.#options;
+    const { unresponsiveForMs, timeoutMs, scheduler, disk } = this.#options;
     const now = scheduler.now();
     const isLate = now - this.#checkedAt > 2 * this.#everyMs;
     this.#checkedAt = now;
@@ -109,14 +116,19 @@ export class HostWatch {
     // still detects an unresponsive host.
     this.#hasSkipped = isSilent && isLate && !this.#hasSkipped;
     if (this.#hasSkipped) return;
-    const isStalled = this.#options.isDiskStalled?.() === true;
+    const isStalled = disk?.isStalled() === true;
     this.#stalledChecks = isStalled ? this.#stalledChecks + 1 : 0;
     this.#report(isSilent ? "blocked" : isStalled ? "diskStalled" : "responsive");
     if (!isSilent && !isStalled) this.#checksWithoutSuccessor = 0;
-    else if (silentMs > timeoutMs + CHECKS_BEFORE_TRANSFER * this.#everyMs)
-      this.#maybeTransfer("the main thread is unresponsive", { silentForMs: Math.round(silentMs) });
-    else if (this.#stalledChecks > STALLED_CHECKS_BEFORE_TRANSFER)
-      this.#maybeTransfer("the disk has stalled", {});
+    else if (silentMs > timeoutMs + CHECKS_BEFORE_TRANSFER * this.#everyMs) {
+      const fields = { silentForMs: Math.round(silentMs) };
+      const successor = this.#chooseSuccessor("the main thread is unresponsive", fields);
+      if (successor !== null) this.#transfer(successor);
+    } else if (disk !== undefined && this.#stalledChecks > STALLED_CHECKS_BEFORE_TRANSFER) {
+      const successor = this.#chooseSuccessor("the disk has stalled", {});
+      // The drain rejects only when the node closes.
+      if (successor !== null) this.#drainAndTransfer(disk, successor).catch(() => {});
+    }
   }
 
   #report(state: HostState): void {
@@ -129,27 +141,49 @@ export class HostWatch {
     if (isReported === true) this.#reported = state;
   }
 
-  #maybeTransfer(problem: string, fields: Record<string, number>): void {
+  /** Returns the node that leadership should go to now, and logs why; null if there is none. */
+  #chooseSuccessor(problem: string, fields: Record<string, number>): number | null {
     const { replica, scheduler, logger } = this.#options;
     const now = scheduler.now();
-    if (now - this.#transferredAt < BETWEEN_TRANSFERS_MS) return;
+    if (now - this.#transferredAt < BETWEEN_TRANSFERS_MS) return null;
     const status = replica.status();
     // A transfer in progress is timed out by the core.
-    if (status === null || status.role !== "leader" || status.leadTransferee !== 0) return;
+    if (status === null || status.role !== "leader" || status.leadTransferee !== 0) return null;
     const successor = this.#successor(status);
     if (successor !== null) {
       this.#transferredAt = now;
       logger.warn({ ...fields, successor }, `${problem}; transferring leadership`);
-      // They tell the successor which steps go on here.
-      replica.appendWaiting();
-      replica.steer((node) => {
-        node.transferLeader(successor);
-      });
-      return;
+      return successor;
     }
     this.#checksWithoutSuccessor += 1;
     if (this.#checksWithoutSuccessor === CHECKS_BEFORE_WARNING) {
       logger.warn(fields, `${problem}, but no other voter is known to be ready for leadership`);
+    }
+    return null;
+  }
+
+  #transfer(successor: number): void {
+    const { replica } = this.#options;
+    // The waiting proposals tell the successor which steps go on here.
+    replica.appendWaiting();
+    replica.steer((node) => {
+      node.transferLeader(successor);
+    });
+  }
+
+  /**
+   * A host whose disk counts as stalled may still be starting steps: the write may just have
+   * completed, or only the state's may hang. Without a drain, the successor would count those steps
+   * as interrupted. The drain does not wait for running steps, which go on here.
+   */
+  async #drainAndTransfer({ group }: WatchedDisk, successor: number): Promise<void> {
+    const { replica, scheduler } = this.#options;
+    await group.drain(0);
+    try {
+      replica.appendWaiting();
+      await transferToVoter({ replica, scheduler, successor });
+    } finally {
+      group.endDrain();
     }
   }
 

@@ -110,6 +110,31 @@ describe("a disk that hangs", () => {
     },
   );
 
+  test.each(["n1", "n2"])(
+    "on a leader, and works again before leadership moves, interrupts no step that starts on %s",
+    async (nodeId) => {
+      const steps = await openSteps();
+      const { cluster: at } = steps;
+      await at.leadBy("n1");
+      const options = { runOn: { label: `node:${nodeId}` }, semantics: "atMostOnce" } as const;
+      const run = (): Promise<unknown> =>
+        at.node("n1").runWorkflow(steps.many, { count: 1, ms: 0, options }, { callTimeout: "1m" });
+      at.disk("n1").setFaults({ writeDelayMs: 10_500 });
+      const runs = [run()];
+      await at.advance(5);
+      at.disk("n1").setFaults({ writeDelayMs: 0.2 });
+      await at.wait(Promise.all(runs));
+      expect([at.leader, warned(at, "this node is not ready")]).toEqual(["n1", ["n1"]]);
+
+      while (at.leader === "n1") {
+        runs.push(run());
+        await at.advance(1);
+      }
+      await at.wait(Promise.all(runs));
+      expect(steps.callsOfEach()).toEqual(runs.map(() => 1));
+    },
+  );
+
   test("on a single node makes it not ready", async () => {
     const at = await openCluster({ seed: 1, nodes: ["n1"], workflows });
     await hang(
