@@ -19,7 +19,7 @@ import { EVENTUALLY } from "../../../support/waiting.ts";
 const APP = fileURLToPath(new URL("./healthy-app.mjs", import.meta.url));
 const CLOCK = fileURLToPath(new URL("./stepped-clock.cjs", import.meta.url));
 const FORM = IS_FULL
-  ? { hashMs: 16_000, renderMs: 8000, restarts: 12 }
+  ? { hashMs: 24_000, renderMs: 8000, restarts: 12 }
   : { hashMs: 1500, renderMs: 2000, restarts: 4 };
 const POLLERS = range(4).map((number) => `poller-${number}`);
 const BATCHES = range(30);
