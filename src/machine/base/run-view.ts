@@ -57,8 +57,6 @@ export function findRun(
 function viewOf(name: RunName, record: RunRecord, size: HistorySize): RunView {
   const { workflowId, runNumber } = name;
   const { historyLength, historyBytes } = size;
-  // The literal must not begin with a spread: V8 would then create a new hidden class for each
-  // property added to each view.
   return { workflowId, runNumber, ...record, historyLength, historyBytes };
 }
 
