@@ -7,14 +7,18 @@ const { url, ...options } = JSON.parse(process.argv[2]);
 
 let answer;
 const service = new Promise((resolve) => (answer = resolve));
-const convert = defineWorkflow({ name: "convert", version: 1 }, async (ctx, input) =>
-  ctx.step("call", () => service.then(() => input.length)),
-);
+let executions = 0;
+const convert = defineWorkflow({ name: "convert", version: 1 }, async (ctx, input) => {
+  executions += 1;
+  return ctx.step("call", () => service.then(() => input.length));
+});
 const download = defineWorkflow({ name: "download", version: 1 }, async (ctx, bytes) => {
+  executions += 1;
   const document = await ctx.step("download", () => "x".repeat(bytes));
   return ctx.step("call", () => service.then(() => document.length));
 });
 const split = defineWorkflow({ name: "split", version: 1 }, async (ctx, bytes) => {
+  executions += 1;
   const parts = Array.from({ length: 20 }, (_, at) => `${at}`);
   return ctx.map("parts", parts, (own, part) => own.runChild(convert, part.padEnd(bytes, "x")));
 });
@@ -48,14 +52,13 @@ const COMMANDS = {
   },
   running: (given) => untilOpen(given.count),
   /**
-   * Resolves once the process has next to nothing to do, so that it has loaded all the runs that it
-   * will.
+   * Resolves once the node has stopped loading runs. It need not be idle then: V8 keeps collecting
+   * garbage while a heap is close to its limit.
    */
   async resting() {
-    for (let busyShare = 1; busyShare > 0.2;) {
-      const before = performance.eventLoopUtilization();
-      await new Promise((resolve) => setTimeout(resolve, 1000));
-      busyShare = performance.eventLoopUtilization(before).utilization;
+    for (let before = -1; executions > before;) {
+      before = executions;
+      await new Promise((resolve) => setTimeout(resolve, 3000));
     }
   },
   leader: () => runtime.cluster.info().leaderNodeId,
