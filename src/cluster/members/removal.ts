@@ -125,21 +125,29 @@ export function pause(
   });
 }
 
+/** Returns the result of `work`, or false after the timeout. */
+export async function withTimeout<T>(
+  scheduler: Scheduler,
+  timeoutMs: number,
+  work: Promise<T>,
+): Promise<T | false> {
+  const waiting = new AbortController();
+  const isOver = pause(scheduler, { pauseMs: timeoutMs, abortSignal: waiting.signal });
+  try {
+    return await Promise.race([work, isOver.then(() => false as const)]);
+  } finally {
+    waiting.abort();
+  }
+}
+
 async function requestRemoval(
   nodeId: string,
   timeoutMs: number,
   { group, replica, scheduler, transport, leaderNodeId, abortSignal }: RemovalDependencies,
 ): Promise<LeaveAnswer> {
-  /** Returns the promise's result, or false after the timeout. */
-  const withTimeout = async (request: Promise<boolean>): Promise<boolean> => {
-    const waiting = new AbortController();
-    const isOver = pause(scheduler, { pauseMs: timeoutMs, abortSignal: waiting.signal });
-    const answer = await Promise.race([request, isOver.then(() => false)]);
-    waiting.abort();
-    return answer;
-  };
   if (group.leads) {
-    return handleLeave(nodeId, { group, hasQuorum: () => withTimeout(reachesQuorum(replica)) });
+    const hasQuorum = () => withTimeout(scheduler, timeoutMs, reachesQuorum(replica));
+    return handleLeave(nodeId, { group, hasQuorum });
   }
   const leader = leaderNodeId();
   if (leader === null) return "again";

@@ -7,9 +7,9 @@
  * that it has started: they may be what keeps its writes waiting in the thread pool. The leader
  * needs no write to transfer leadership.
  *
- * Invariants: it never waits for the host or for a transfer; the next check sees the outcome of
- * both. Leadership goes only to a node that has reported a responsive host in this term, so two
- * unresponsive hosts do not pass it back and forth.
+ * Invariants: a check never waits for the host or for a transfer; the next check sees the outcome
+ * of both. No transfer depends on an answer from the host. Leadership goes only to a node that has
+ * reported a responsive host in this term, so two unresponsive hosts do not pass it back and forth.
  *
  * Hosts often hang together, because every node calls every function. A leader therefore reports
  * first and transfers two checks later. By then the others have reported too, and leadership stays
@@ -21,6 +21,7 @@ import { invariant } from "../../util/base/assert.ts";
 import type { Logger } from "../../util/base/logger.ts";
 import type { Scheduler } from "../../util/system/scheduler.ts";
 import { IntervalTimer } from "../interval-timer.ts";
+import { withTimeout } from "../members/removal.ts";
 import { canLead, successorOf, transferToVoter } from "../members/transfer.ts";
 import type { WatchedGroup } from "./definition-watch.ts";
 
@@ -63,6 +64,8 @@ const STALLED_CHECKS_BEFORE_TRANSFER = 4;
 const CHECKS_BEFORE_WARNING = 2;
 /** Delay before a failed transfer is retried, in ms. */
 const BETWEEN_TRANSFERS_MS = 1000;
+/** How long a transfer waits for the drain, in ms. The host may be blocked as well. */
+const DRAIN_WAIT_MS = 500;
 
 type HostState = "responsive" | "diskStalled" | "blocked";
 
@@ -72,6 +75,7 @@ export class HostWatch {
   readonly #everyMs: number;
   readonly #checks: IntervalTimer;
   #isStarted = false;
+  #isStopped = false;
   #checkedAt = 0;
   /** The state last reported to the core, which initially assumes a responsive host. */
   #reported: HostState = "responsive";
@@ -101,6 +105,7 @@ export class HostWatch {
 
   /** Stops checking. The core keeps the last reported state. Idempotent. */
   stop(): void {
+    this.#isStopped = true;
     this.#checks.stop();
   }
 
@@ -126,8 +131,7 @@ export class HostWatch {
       if (successor !== null) this.#transfer(successor);
     } else if (disk !== undefined && this.#stalledChecks > STALLED_CHECKS_BEFORE_TRANSFER) {
       const successor = this.#chooseSuccessor("the disk has stalled", {});
-      // The drain rejects only when the node closes.
-      if (successor !== null) this.#drainAndTransfer(disk, successor).catch(() => {});
+      if (successor !== null) void this.#drainAndTransfer(disk);
     }
   }
 
@@ -176,12 +180,18 @@ export class HostWatch {
    * completed, or only the state's may hang. Without a drain, the successor would count those steps
    * as interrupted. The drain does not wait for running steps, which go on here.
    */
-  async #drainAndTransfer({ group }: WatchedDisk, successor: number): Promise<void> {
-    const { replica, scheduler } = this.#options;
-    await group.drain(0);
+  async #drainAndTransfer({ group }: WatchedDisk): Promise<void> {
+    const { replica, scheduler, logger } = this.#options;
     try {
+      await withTimeout(scheduler, DRAIN_WAIT_MS, group.drain(0));
+      const status = this.#isStopped ? null : replica.status();
+      // The node that was ready before the drain may no longer be.
+      const successor = status && this.#successor(status);
+      if (successor === null) return;
       replica.appendWaiting();
       await transferToVoter({ replica, scheduler, successor });
+    } catch (err) {
+      if (!this.#isStopped) logger.warn({ err }, "failed to transfer leadership");
     } finally {
       group.endDrain();
     }

@@ -479,3 +479,52 @@ describe("the watch", () => {
     expect(make).toThrow(`Expected timeoutMs > 0, got ${timeoutMs}`);
   });
 });
+
+describe("a leader whose disk has stalled", () => {
+  /** Stalls the disk of the leader, whose main thread does not answer the request to drain. */
+  async function draining(mayLead: (id: number) => boolean = () => true) {
+    const calls: string[] = [];
+    let stalled = 0;
+    const group = {
+      drain: () => {
+        calls.push("drain");
+        return new Promise<undefined>(() => {});
+      },
+      endDrain: () => void calls.push("endDrain"),
+    };
+    const at = await Watched.open(11, (id) => ({
+      timeoutMs: Infinity,
+      disk: { isStalled: () => id === stalled, group },
+      mayLead,
+    }));
+    const [leader, ...others] = await at.roles();
+    stalled = leader;
+    await at.until(() => calls.length > 0);
+    return { at, leader, others, calls };
+  }
+
+  test("loses leadership although its main thread is blocked too", async () => {
+    const { at, others, calls } = await draining();
+    await at.advance(1000);
+    expect(others.some((id) => at.leads(id))).toBe(true);
+    await at.advance(20_000);
+    expect(calls).toEqual(["drain", "endDrain"]);
+  });
+
+  test("does not hand over to a node that was removed during the drain", async () => {
+    let removed: unknown = 0;
+    const { at, leader, others } = await draining((id) => id !== removed);
+    removed = at.host(leader).lines[0]?.fields["successor"];
+    await at.advance(1000);
+    expect(others).toContain(removed);
+    expect(others.filter((id) => at.leads(id))).toEqual(others.filter((id) => id !== removed));
+  });
+
+  test("leaves the transfer to a shutdown that begins during the drain", async () => {
+    const { at, leader, calls } = await draining();
+    at.host(leader).watch.stop();
+    await at.advance(1000);
+    expect(at.leads(leader)).toBe(true);
+    expect(calls).toEqual(["drain", "endDrain"]);
+  });
+});

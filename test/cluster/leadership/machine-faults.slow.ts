@@ -126,10 +126,11 @@ describe("a disk that hangs", () => {
       await at.wait(Promise.all(runs));
       expect([at.leader, warned(at, "this node is not ready")]).toEqual(["n1", ["n1"]]);
 
-      while (at.leader === "n1") {
+      for (let ms = 0; ms < 5000 && at.leader === "n1"; ms += 1) {
         runs.push(run());
         await at.advance(1);
       }
+      expect(at.leader).not.toBe("n1");
       await at.wait(Promise.all(runs));
       expect(steps.callsOfEach()).toEqual(runs.map(() => 1));
     },
