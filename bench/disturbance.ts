@@ -10,7 +10,7 @@ import { readFileSync } from "node:fs";
 export interface Disturbed {
   readonly pid: number;
   stop(): void;
-  endDrain(): void;
+  resume(): void;
 }
 
 /** Ends a disturbance; every process runs again. */
@@ -59,7 +59,7 @@ function busy(): Calm {
 function stops(node: Disturbed): Calm {
   let timer: NodeJS.Timeout;
   const run = (): void => {
-    node.endDrain();
+    node.resume();
     timer = setTimeout(stop, between(BETWEEN_MS));
   };
   const stop = (): void => {
@@ -69,7 +69,7 @@ function stops(node: Disturbed): Calm {
   run();
   return () => {
     clearTimeout(timer);
-    node.endDrain();
+    node.resume();
   };
 }
 
@@ -82,7 +82,7 @@ function quota(node: Disturbed): Calm {
     if (nowMs >= periodEndsMs) {
       periodEndsMs = nowMs + PERIOD_MS;
       usedMs = processorMs(node.pid);
-      if (isStopped) node.endDrain();
+      if (isStopped) node.resume();
       isStopped = false;
     } else if (!isStopped && processorMs(node.pid) - usedMs >= QUOTA_MS) {
       node.stop();
@@ -91,7 +91,7 @@ function quota(node: Disturbed): Calm {
   }, CHECK_INTERVAL_MS);
   return () => {
     clearInterval(timer);
-    node.endDrain();
+    node.resume();
   };
 }
 

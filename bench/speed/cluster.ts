@@ -83,7 +83,7 @@ class NodeProcess {
     this.#child.kill("SIGSTOP");
   }
 
-  endDrain(): void {
+  resume(): void {
     this.#child.kill("SIGCONT");
   }
 

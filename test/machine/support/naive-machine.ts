@@ -466,7 +466,7 @@ export class NaiveMachine {
         const { requestId, reason } = command;
         const wasPaused = run.pausedAt !== null;
         if (wasPaused) {
-          this.#endDrain(run, { type: "Resume", workflowId, runNumber, requestId, reason });
+          this.#resume(run, { type: "Resume", workflowId, runNumber, requestId, reason });
         }
         const isAdmitted = run.isQueuedFork && this.#givePlace(run);
         if (run.cancelRequested) return answer(wasPaused || isAdmitted ? "done" : "repeated");
@@ -485,7 +485,7 @@ export class NaiveMachine {
         const waits = run.pending.some(({ attempt, deadline }) => attempt > 0 && deadline !== null);
         const ofSteps = isPaused ? run.isExhausted : waits;
         if (!(command.onlySteps === true ? ofSteps : isPaused)) return answer("repeated");
-        this.#endDrain(run, command);
+        this.#resume(run, command);
         return answer("done");
       }
       default:
@@ -494,7 +494,7 @@ export class NaiveMachine {
     }
   }
 
-  #endDrain(run: NaiveRun, command: Command): void {
+  #resume(run: NaiveRun, command: Command): void {
     const { pausedAt } = run;
     run.pending = run.pending.map((one) => {
       if (one.deadline === null) return one;

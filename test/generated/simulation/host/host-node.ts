@@ -197,8 +197,8 @@ export class HostNode {
   resume(boot: Boot): void {
     if (this.boot !== boot || !boot.scheduler.isStopped) return;
     this.#around.world.trace.note(`${this.nodeId} goes on`);
-    boot.scheduler.endDrain();
-    boot.users.endDrain();
+    boot.scheduler.resume();
+    boot.users.resume();
     this.#around.world.network.resume(this.nodeId);
     this.#around.reachChanged();
   }

@@ -81,7 +81,7 @@ export class ProcessScheduler implements Scheduler {
   }
 
   /** What became due meanwhile runs next, in order, each as a macrotask of its own. */
-  endDrain(): void {
+  resume(): void {
     const held = this.#held ?? [];
     this.#held = null;
     for (const own of held) own.inner = this.#inner.setImmediate(() => this.#due(own));
