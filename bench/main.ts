@@ -32,6 +32,7 @@ import { measureBackup } from "./stores/backup.ts";
 import { measureDisk } from "./stores/disk.ts";
 import { measureEndedRuns } from "./stores/ended-runs.ts";
 import { measureInbox } from "./stores/inbox.ts";
+import { measureMemory } from "./stores/memory.ts";
 import { measureOldStore } from "./stores/old-store.ts";
 import { measureGrowingVariable } from "./values/growing-variable.ts";
 import { measureLargeBurst } from "./values/large-burst.ts";
@@ -61,6 +62,7 @@ Benchmarks (default: --workload W1 --nodes 1):
   --deployments 5 [--postgres URL]            the longest pause in each of that many days of deployments
   --deleting 10000                            deleting that many runs
   --disk 5000                                 bytes on disk for one of that many ended runs
+  --memory 20                                 memory of three busy nodes in each of that many minutes
   --queued 100000                             that many runs in a queue
   --signals 20000                             heap of an entity after that many signals
   --backlog 500000 [--nodes 3]                that many runs that wait for ten step slots
@@ -119,6 +121,7 @@ const { values, positionals } = parseArgs({
     deployments: { type: "string" },
     deleting: { type: "string" },
     disk: { type: "string" },
+    memory: { type: "string" },
     backlog: { type: "string" },
     "step-keys": { type: "string" },
     burst: { type: "string" },
@@ -229,6 +232,7 @@ const SIZED = [
   { option: "inbox", min: 1, measure: (rows: number) => measureInbox(rows, values.postgres) },
   { option: "deleting", min: 1, measure: measureDeleting },
   { option: "disk", min: 1, measure: measureDisk },
+  { option: "memory", min: 1, measure: measureMemory },
   { option: "queued", min: 2, measure: measureQueued },
   { option: "signals", min: 1, measure: measureSignals },
   {
