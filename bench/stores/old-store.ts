@@ -153,8 +153,8 @@ async function measureReads({ dataDir, runs, add }: Store): Promise<void> {
 async function measureWrites({ dataDir, runs, add }: Store): Promise<void> {
   const added = Math.min(runs, ADDED_RUNS_MAX);
   const measure = async (name: string, directory: string): Promise<number> => {
-    await using runtime = await open(directory);
-    // A node whose dashboard is in use.
+    await using runtime = await open(directory, { callTimeout: "5m" });
+    // A node whose dashboard is in use. This first count waits for the index.
     await runtime.countRuns({});
     await settle();
     const [bytes, from] = [writtenBytes(), performance.now()];
