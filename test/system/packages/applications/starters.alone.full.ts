@@ -110,6 +110,10 @@ describe.each(MANAGERS)("with $manager", ({ manager, packages, install }) => {
     const workflow = await readFile(join(project.folder, "src/order.ts"), "utf8");
     await project.write({ "src/order.ts": workflow.replace('"new"', "String(Date.now())") });
     await expect(project.run(manager, "run", "lint")).rejects.toThrow("no-non-deterministic-call");
+
+    const now = "Temporal.Instant.fromEpochMilliseconds(ctx.now()).toString()";
+    await project.write({ "src/order.ts": workflow.replace('"new"', now) });
+    await project.run(manager, "run", "check");
   });
 
   test("the worker completes the producer's runs", LONG, async () => {
