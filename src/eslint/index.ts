@@ -30,11 +30,13 @@ const CALL = "CallExpression";
 const LOOP = /^(For(In|Of)?|(Do)?While)Statement$/;
 const RETURNS_PROMISE =
   /^(step|replicatedVar|sleep|sleepUntil|condition|waitForSignal|scope|map|saga|patched|promise|(resolve|reject)Promise|setAttributes|(start|run)Child|startWorkflow|continueAsNew)$/;
-const MUTATES = /^(push|pop|(un)?shift|splice|sort|reverse|fill|add|delete|clear|set([A-Z]\w*)?)$/;
+const MUTATES =
+  /^(push|pop|(un)?shift|splice|sort|reverse|fill|add|delete|clear|getOrInsert(Computed)?|set([A-Z]\w*)?)$/;
 const RETURNS_ARRAY = /^(map|flatMap|filter|slice|concat|split|toSorted)$/;
 /** Parts of a path that lead to the same function as the global name. */
 const ALIASES = /^(globalThis|global|perf_hooks|timers)\.|(?<=^crypto\.)webcrypto\./;
-const ID_PACKAGES = /^(uuid\.v[1467]|nanoid\.nanoid|ulid\.ulid)$/;
+/** Sources of ids that the guard does not wrap. */
+const ID_SOURCES = /^(crypto\.randomUUIDv7|uuid\.v[1467]|nanoid\.nanoid|ulid\.ulid)$/;
 
 /** Builds a rule that reports each node of these types for which `check` returns a message. */
 function rule(
@@ -88,7 +90,7 @@ function originOf(source: Source, node: Node | undefined): Node | undefined {
 function collectionOf(source: Source, call: Node): Node | undefined {
   const callee = child(call, "callee");
   if (pathOf(source, callee) === "Object.assign") return call.arguments?.[0];
-  if (!/^(push|unshift|set|add)$/.test(nameOf(callee))) return undefined;
+  if (!/^(push|unshift|set|add|getOrInsert(Computed)?)$/.test(nameOf(callee))) return undefined;
   const object = child(callee, "object");
   const origin = originOf(source, object);
   const maker = nameOf(child(origin, "callee"));
@@ -189,7 +191,7 @@ function floatingCall(source: Source, call: Node): string | undefined {
 }
 
 function replacementFor(path: string): string | undefined {
-  if (ID_PACKAGES.test(path)) return "ctx.uuid()";
+  if (ID_SOURCES.test(path)) return "ctx.uuid()";
   if (path.startsWith("Temporal.Now.")) return "Temporal.Instant.fromEpochMilliseconds(ctx.now())";
   return NON_DETERMINISTIC_CALLS.get(path);
 }
