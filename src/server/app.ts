@@ -146,6 +146,7 @@ export class ServerApp {
   ): Promise<Response> {
     if (isSharing) this.#mayShare.add(request);
     const { access, basePath, metrics, open } = this.#options;
+    open.arrived(env.incoming?.socket);
     const startedAt = performance.now();
     const path = pathBelow(basePath, request.url);
     const origin = path.startsWith(`${API_PATH}/`) ? access.corsOrigin(request) : null;

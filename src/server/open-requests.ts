@@ -14,6 +14,8 @@ const CHECK_INTERVAL_MS = 1000;
 /** Maximum number of streamed responses that are open at once. */
 export const STREAMS_MAX = 10_000;
 
+type AcceptedSocket = Socket & { readonly server?: Server | null };
+
 /** The requests in progress on one server. */
 export class OpenRequests {
   readonly #logger: Logger;
@@ -31,10 +33,14 @@ export class OpenRequests {
     this.#isClosed = true;
   }
 
+  /** Notes the HTTP server through which a request has arrived, so that its close is noticed. */
+  arrived(socket: AcceptedSocket | undefined): void {
+    if (socket?.server?.listening === true) this.#listened.add(socket.server);
+  }
+
   /** True if this server is closed, or the HTTP server that accepted the socket. */
-  isClosing(socket: (Socket & { readonly server?: Server | null }) | undefined): boolean {
+  isClosing(socket: AcceptedSocket | undefined): boolean {
     const server = socket?.server;
-    if (server?.listening === true) this.#listened.add(server);
     return this.#isClosed || (!!server && !server.listening && this.#listened.has(server));
   }
 

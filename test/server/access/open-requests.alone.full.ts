@@ -84,6 +84,17 @@ test.concurrent("Fastify closes while streams and waits are open", async () => {
   expect(await ends).toEqual([...CLOSED, "cut"]);
 });
 
+test.concurrent("an HTTP server closes while its very first request waits", async () => {
+  await using served = await withRun({ listen: false });
+  const application = createServer(mount(served)).listen(0, "127.0.0.1");
+  await once(application, "listening");
+  const answer = fetch(`${urlOf(application)}api/v1/runs/w/result?wait=5s`);
+  await once(application, "request");
+  const closed = once(application.close(), "close");
+  expect((await answer).status).toBe(503);
+  await closed;
+});
+
 test.concurrent("an HTTP server that is handed its connections does not count as closed", async () => {
   await using served = await withRun({ listen: false });
   const application = createServer(mount(served));
