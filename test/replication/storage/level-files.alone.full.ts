@@ -28,16 +28,21 @@ test("a large batch yields to the event loop while it is built, and is written w
   const backend = await LevelBackend.open({ dataDir: temporaryDirectory() });
   const { keyValue } = backend;
   const keys = Array.from({ length: 3000 }, (_, at) => `k${at}`);
-  const seal = (key: string, value: Uint8Array): Uint8Array => Buffer.from(`${key}=${value[0]}`);
-  let turns = 0;
+  let sealed = 0;
+  const seal = (key: string, value: Uint8Array): Uint8Array => {
+    sealed += 1;
+    return Buffer.from(`${key}=${value[0]}`);
+  };
+  // Only turns before the last row count. How many follow depends on the speed of the disk.
+  const seenMeanwhile: unknown[] = [];
   const turn = (): void => {
-    turns += 1;
-    expect(keyValue.get("k0")).toBeUndefined();
-    if (turns < 11) setImmediate(turn);
+    if (sealed === keys.length) return;
+    if (sealed > 0) seenMeanwhile.push(keyValue.get("k0"));
+    setImmediate(turn);
   };
   setImmediate(turn);
   await keyValue.write({ keys, values: keys.map((_, at) => new Uint8Array([at % 256])), seal });
-  expect(turns).toBe(11);
+  expect(seenMeanwhile).toEqual([undefined, undefined, undefined]);
   for (const [at, key] of keys.entries()) {
     expect(Buffer.from(keyValue.get(key) ?? []).toString()).toBe(`${key}=${at % 256}`);
   }
