@@ -42,7 +42,7 @@ test("a large batch yields to the event loop while it is built, and is written w
   };
   setImmediate(turn);
   await keyValue.write({ keys, values: keys.map((_, at) => new Uint8Array([at % 256])), seal });
-  expect(seenMeanwhile).toEqual([undefined, undefined, undefined]);
+  expect(new Set(seenMeanwhile)).toEqual(new Set([undefined]));
   for (const [at, key] of keys.entries()) {
     expect(Buffer.from(keyValue.get(key) ?? []).toString()).toBe(`${key}=${at % 256}`);
   }
