@@ -2,7 +2,7 @@
 FROM node:26-slim
 ENV NODE_ENV=production
 WORKDIR /app
-# *.tgz is for a package that was installed from a file (npm install ./raftwork-0.7.0.tgz): keep the file beside package.json.
+# *.tgz is for a package that was installed from a file (npm install ./raftwork-0.8.0.tgz): keep the file beside package.json.
 # This image has no git. For a dependency on a git repository, make such a file with `npm pack`, or install git before `npm ci`:
 #   RUN apt-get update && apt-get install -y --no-install-recommends git ca-certificates
 COPY package.json package-lock.json *.tgz ./
