@@ -333,7 +333,7 @@ export const PAGES: readonly Page[] = [
         "Signals SignalsOf SignalType Queries QueriesOf QueryType Updates UpdatesOf UpdateType MessageFn None",
       Arguments:
         "StartArgs StartUpdateArgs ContinueArgs KnownName Named ScheduleOf AttributeValue AttributeChanges MetadataInput StandardSchemaV1 StandardResult",
-      Deprecated: "ctx.patched NotAvailableError BrokenLinkAnswer ForkedRunAnswer RunStatusText",
+      Deprecated: "ctx.patched BrokenLinkAnswer ForkedRunAnswer RunStatusText",
     },
   },
 ];
