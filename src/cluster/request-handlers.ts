@@ -3,6 +3,7 @@
  * step messages. Includes the checks that a joining node must pass.
  */
 import { JoinRefusedError, RuntimeClosedError } from "../errors/index.ts";
+import { versionOf } from "../model/commands/command-levels.ts";
 import { levelOfAll, type Member, type Members } from "../model/commands/members.ts";
 import type { ConfState } from "../replication/raft/log/types.ts";
 import type { Replica } from "../replication/replica/replica.ts";
@@ -258,8 +259,7 @@ export function tooOldRefusal(node: {
 
 /** Returns the reason for refusing a node of this command level. */
 function tooOld(commandLevel: number, members: readonly Member[]): string {
-  const inUse = levelOfAll(members);
-  return `its version supports commands up to level ${commandLevel}, but the cluster uses level ${inUse}; install a newer version`;
+  return `it runs Raftwork ${versionOf(commandLevel)}, but the cluster needs ${versionOf(levelOfAll(members))} or later; install a newer version`;
 }
 
 function knownNodeOf({ nodeId, address }: Member, byId: ReadonlyMap<string, KnownNode>): KnownNode {

@@ -9,12 +9,7 @@
  * An *incarnation* identifies a node's data directory: a node that returns with an empty directory
  * has a higher one, and is a new replica.
  */
-import type {
-  MemberChange,
-  MemberJoin,
-  MemberLeave,
-  MemberPublish,
-} from "../model/commands/command.ts";
+import type { MemberJoin, MemberLeave, MemberPublish } from "../model/commands/command.ts";
 import {
   haveSameOptions,
   levelOfAll,
@@ -27,7 +22,6 @@ import {
 import { PUBLISHED_CODEC, type Published } from "../model/commands/published.ts";
 import { MACHINE_KEY, MEMBERS_KEY, publishedKey } from "../model/state/state-keys.ts";
 import { type RowSource, readValue } from "../model/state/state-rows.ts";
-import { unreachable } from "../util/base/assert.ts";
 import type { BatchChanges } from "./base/batch-changes.ts";
 import type { MemberResult } from "./base/effects.ts";
 
@@ -44,22 +38,8 @@ export function readPublished(nodeId: string, source: RowSource): Published | un
   return readValue(source, publishedKey(nodeId), PUBLISHED_CODEC.decode);
 }
 
-/** Changes the members, or the published definitions of one. */
-export function applyMemberChange(command: MemberChange, changes: BatchChanges): MemberResult {
-  switch (command.type) {
-    case "MemberJoin":
-      return join(command, changes);
-    case "MemberLeave":
-      return leave(command, changes);
-    case "MemberPublish":
-      return publish(command, changes);
-    default:
-      return unreachable(command);
-  }
-}
-
 /** A node joins, changes its address, version or options, or returns with an empty directory. */
-function join(command: MemberJoin, changes: BatchChanges): MemberResult {
+export function applyJoin(command: MemberJoin, changes: BatchChanges): MemberResult {
   const { nodeId, incarnation, address, commandLevel, labels, votersMax } = command;
   const options = { ...(labels && { labels }), ...(votersMax && { votersMax }) };
   const fields = { nodeId, incarnation, address, commandLevel, ...options };
@@ -110,7 +90,8 @@ function join(command: MemberJoin, changes: BatchChanges): MemberResult {
   return result("joined", replicaId);
 }
 
-function leave(command: MemberLeave, changes: BatchChanges): MemberResult {
+/** Removes a member, unless it is the last. */
+export function applyLeave(command: MemberLeave, changes: BatchChanges): MemberResult {
   const { nodeId, replicaId } = command;
   const { awaited } = readMembers(changes);
   const isAwaited = awaited?.includes(nodeId) === true;
@@ -132,7 +113,7 @@ function leave(command: MemberLeave, changes: BatchChanges): MemberResult {
 }
 
 /** Stores the definitions that a member can run. */
-function publish(command: MemberPublish, changes: BatchChanges): MemberResult {
+export function applyPublish(command: MemberPublish, changes: BatchChanges): MemberResult {
   const { nodeId, incarnation, workflows, handsOver = false } = command;
   const member = readMembers(changes).members.find((one) => one.nodeId === nodeId);
   if (member === undefined) return result("unknown", 0);

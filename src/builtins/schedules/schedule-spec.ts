@@ -38,11 +38,9 @@ export interface ScheduledStart {
   readonly runTimeout: number | null;
   readonly attributes: JsonObject | null;
   readonly memo: JsonObject | null;
-  /** The key keeps the specification from a cluster with an older member, which would ignore it. */
   readonly [METADATA_KEY]?: Metadata;
   /**
-   * Absent if it would be empty. Older members would ignore it, so `checkScheduled` refuses it
-   * while there is one.
+   * Absent if it would be empty.
    */
   readonly dispatch?: DispatchOptions;
 }

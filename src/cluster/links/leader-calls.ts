@@ -88,9 +88,6 @@ export async function sendStepRequest(
     return { type: "answered", payload: await transport.call(nodeId, METHODS[method], call) };
   } catch (error) {
     logger.debug({ nodeId, method, err: error }, "no response to a step message");
-    if (error instanceof RemoteCallError && error.reason === "unknownMethod") {
-      return { type: "tooOld" };
-    }
     return { type: isUndelivered(error) ? "unreached" : "unclear" };
   }
 }

@@ -20,8 +20,8 @@
  * Invariants: batches are applied in order, each once, and acknowledged once per call of
  * `onEvents`. Each save has all changes since the previous one, and none to a state that a snapshot
  * has replaced. A new leader dispatches nothing before the first entry of its term is applied,
- * because an earlier entry may contain a step's result. An error in `apply` stops the node, and
- * nothing is saved after it.
+ * because an earlier entry may contain a step's result, nor while a member is too old. An error in
+ * `apply` stops the node, and nothing is saved after it.
  */
 
 import {
@@ -196,6 +196,8 @@ export class ApplyLoop implements LogSink {
    * on a follower.
    */
   #firstIndex: number | null = null;
+  /** True once the listener knows that this node leads in `#term`. */
+  #isDispatching = false;
   /** The applied index that the log was last told, kept so that it is told only of progress. */
   #answeredIndex: number;
   readonly #pace: SavePace;
@@ -275,10 +277,15 @@ export class ApplyLoop implements LogSink {
 
   /**
    * Like `term`, but null until the term's first entry is applied, because the state may lack
-   * results of earlier leaders until then.
+   * results of earlier leaders until then. Changes of members are proposed in it.
    */
-  get dispatchTerm(): number | null {
+  get appliedTerm(): number | null {
     return this.#firstIndex === null ? this.#term : null;
+  }
+
+  /** Like `appliedTerm`, but null while a member is too old. The leader works in it. */
+  get dispatchTerm(): number | null {
+    return this.#isDispatching ? this.#term : null;
   }
 
   /** The replica that leads, as far as this node knows; 0 when it knows none. */
@@ -421,12 +428,14 @@ export class ApplyLoop implements LogSink {
       case "becameLeader":
         this.#term = event.term;
         this.#firstIndex = event.firstIndex;
-        this.#maybeDispatch();
+        this.#isDispatching = false;
+        this.maybeDispatch();
         this.#wakeCallers();
         return;
       case "lostLeadership":
         this.#term = null;
         this.#firstIndex = null;
+        this.#isDispatching = false;
         this.#listener.lostLeadership();
         this.#proposals.termEnded();
         return;
@@ -461,7 +470,7 @@ export class ApplyLoop implements LogSink {
     if (this.#onOpened !== null) this.#maybeOpened();
     else if (effects.length > 0) this.#listener.applied(effects);
     if (tickets !== null) this.#proposals.committed(tickets, results);
-    this.#maybeDispatch();
+    this.maybeDispatch();
   }
 
   #apply(entry: CommittedBatch): typeof NOTHING {
@@ -484,11 +493,14 @@ export class ApplyLoop implements LogSink {
     onOpened();
   }
 
-  #maybeDispatch(): void {
-    if (this.#firstIndex === null || this.#term === null) return;
-    if (this.#appliedIndex < this.#firstIndex) return;
+  /** Lets the leader begin its work, once it may. Also called when the members' level has risen. */
+  maybeDispatch(): void {
+    if (this.#isDispatching || this.#term === null) return;
+    if (this.#appliedIndex < (this.#firstIndex ?? 0)) return;
     this.#firstIndex = null;
     this.catchUp.isOver = true;
+    if (this.#proposals.hasTooOldMember) return;
+    this.#isDispatching = true;
     this.#listener.leads(this.#term);
   }
 

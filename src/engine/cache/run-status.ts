@@ -222,8 +222,7 @@ export interface StepsOnNode {
   /** On the leader: keys of the steps that have no attempt in flight. */
   readonly waiting: string[];
   /**
-   * On the leader: why the steps that are due have not started. Absent in the answer of a node with
-   * an older release.
+   * On the leader: why the steps that are due have not started.
    */
   readonly reasons?: [key: string, wait: StepWait, label?: string | undefined][];
 }

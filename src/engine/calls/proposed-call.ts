@@ -6,7 +6,8 @@
  *
  * The called node answers only after it has applied the command itself, so a caller reads its own
  * writes. A new cluster proposes no call until all its founding nodes vote (`Members.awaited`),
- * because an acknowledged write could until then be lost with a single node.
+ * because an acknowledged write could until then be lost with a single node. A call also waits
+ * while a member is too old, because after a restart of all nodes that is over in a moment.
  *
  * Invariant: a call fails as refused (overloaded, too new, too large, no quorum) only if no attempt
  * can have been applied. Otherwise it is retried until its deadline, and then its outcome is
@@ -36,8 +37,8 @@ import {
   type StreamWrite,
   type TerminateCall,
 } from "../../model/commands/command.ts";
-import { COMMAND_LEVEL } from "../../model/commands/command-levels.ts";
-import { levelOfAll } from "../../model/commands/members.ts";
+import { previousLevel, versionOf } from "../../model/commands/command-levels.ts";
+import { levelOfAll, membersBelow } from "../../model/commands/members.ts";
 import { failureOf } from "../../model/failures/failure.ts";
 import type { DropReason } from "../../model/state/replicated-log.ts";
 import { invariant, unreachable } from "../../util/base/assert.ts";
@@ -186,13 +187,16 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     const hasLeader = term !== null || leaderReplicaId !== 0;
     if (hasLeader && this.#parts.isCluster && this.#parts.applyLoop.isFounding)
       return this.#retry();
+    if (hasLeader && this.#parts.proposals.hasTooOldMember) return this.#retry();
     const accept = term === null ? undefined : this.#options.acceptOf?.();
     if (accept !== undefined) {
-      this.#forward({ forward: (_to, input) => accept(input) }, leaderReplicaId);
+      if (this.#isReadable())
+        this.#forward({ forward: (_to, input) => accept(input) }, leaderReplicaId);
     } else if (term !== null) {
       this.#isInFlight = true;
       this.#parts.proposals.propose(command, term, "outside", this);
     } else if (leaderReplicaId !== 0 && this.#parts.link !== null) {
+      if (!this.#isReadable()) return;
       if (this.#mayBeTooNew()) this.#checkLevel();
       else this.#forward(this.#parts.link, leaderReplicaId);
     } else {
@@ -229,8 +233,10 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     const { name, request, acceptOf } = this.#options;
     const requestId = Buffer.from(request?.requestId ?? []).toString("hex");
     if (this.#isLost || this.#isInFlight) return new OutcomeUnknownError({ call: name, requestId });
-    const { applyLoop, log } = this.#parts;
+    const { applyLoop, log, proposals } = this.#parts;
     if (isStarting(this.#parts)) return startingError(this.#parts);
+    if (proposals.hasTooOldMember && applyLoop.leaderReplicaId !== 0)
+      return this.#upgradeError(previousLevel(proposals.ownLevel));
     if (acceptOf?.() === undefined || applyLoop.leaderReplicaId === 0)
       return new NoQuorumError(log);
     // There is a leader, so the likely cause is an update that it kept refusing because the run
@@ -249,6 +255,32 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   /**
+   * Rejects the call if no node could read it. A leader answers such bytes with a transport error,
+   * after which the call would be retried until its deadline.
+   */
+  #isReadable(): boolean {
+    try {
+      checkCommand(this.#command);
+      return true;
+    } catch (error) {
+      this.#call.reject(error);
+      return false;
+    }
+  }
+
+  /** The level that the command needs. It must be readable. */
+  get #level(): number {
+    return this.#parts.proposals.levelOf(checkCommand(this.#command));
+  }
+
+  #upgradeError(level: number): Error {
+    const { applyLoop, nodeId } = this.#parts;
+    const members = membersBelow(level, applyLoop.machine.members(), nodeId);
+    const call = this.#options.name;
+    return new UpgradeInProgressError({ call, versionNeeded: versionOf(level), members });
+  }
+
+  /**
    * True if this node must check the command's level before forwarding it. An older leader cannot
    * see that a field is too new: it would propose the command, and ignore the field when it applies
    * it.
@@ -257,8 +289,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     const { proposals } = this.#parts;
     if (this.#isLevelChecked) return false;
     if (this.#isLevelGuessed) return true;
-    if (proposals.knownLevel >= COMMAND_LEVEL) return false;
-    return proposals.levelOf(this.#command) > proposals.knownLevel;
+    return proposals.knownLevel < proposals.ownLevel && this.#level > proposals.knownLevel;
   }
 
   /**
@@ -275,7 +306,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
         // The level of a command does not show the replay rules of a start, which must be those of
         // the members.
         if (this.#isLevelGuessed) this.#encode(knownLevel);
-        this.#isLevelChecked = this.#parts.proposals.levelOf(this.#command) <= knownLevel;
+        this.#isLevelChecked = this.#level <= knownLevel;
         if (this.#isLevelChecked) this.start();
         else this.#tooNew({ type: "tooNew", knownLevel });
       },
@@ -326,13 +357,6 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     const call = this.#call;
     const command = this.#command;
     invariant(!this.#isInFlight, "a call has two attempts in flight");
-    try {
-      // A leader answers bytes that it cannot read with a transport error, after which the call
-      // would be retried until its deadline.
-      checkCommand(command);
-    } catch (error) {
-      return call.reject(error);
-    }
     const forwarding = new AbortController();
     this.#forwarding = forwarding;
     this.#isInFlight = true;
@@ -458,19 +482,17 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   #tooNew({ knownLevel }: TooNew): void {
-    const { name } = this.#options;
+    if (knownLevel < previousLevel(this.#parts.proposals.ownLevel)) return this.#retry();
     if (knownLevel < this.#encodedFor) {
       // This node assumed a higher level than the members support. The call may still work without
       // its newer fields.
       this.#encode(knownLevel);
-      if (this.#parts.proposals.levelOf(this.#command) <= knownLevel) {
+      if (this.#level <= knownLevel) {
         this.start();
         return;
       }
     }
-    // The leader may have added a field, which raises the level.
-    const commandLevel = Math.max(this.#parts.proposals.levelOf(this.#command), knownLevel + 1);
-    this.#refused(new UpgradeInProgressError({ call: name, commandLevel, knownLevel }));
+    this.#refused(this.#upgradeError(Math.max(this.#level, knownLevel + 1)));
   }
 
   #tooLarge(limitBytes: number): void {
@@ -513,7 +535,7 @@ export async function acceptCall(
   parts: GroupParts,
   { gate, unhandled }: { readonly gate: UpdateGate; readonly unhandled: UnhandledCalls },
 ): Promise<Forwarded> {
-  const { log, applyLoop, payloadBytesMax } = parts;
+  const { log, applyLoop, proposals, payloadBytesMax } = parts;
   // Check the size again, because the forwarding node may be configured with a larger limit than
   // the leader.
   if (encoded.length > payloadBytesMax + COMMAND_EXTRA_BYTES) {
@@ -521,7 +543,8 @@ export async function acceptCall(
   }
   const command = tryDecodeCommand(encoded, log.group);
   // This node does not know the command's type, so it comes from a newer version.
-  if (command === null) return { type: "tooNew", knownLevel: COMMAND_LEVEL };
+  if (command === null) return { type: "tooNew", knownLevel: proposals.ownLevel };
+  if (proposals.hasTooOldMember) return { type: "tooNew", knownLevel: proposals.knownLevel };
   // Other commands, such as checkpoints, are the leader's own decisions, which no other node may
   // submit.
   if (!("requestId" in command || command.type === "StreamWrite")) {
@@ -545,6 +568,8 @@ export async function acceptCall(
   // another leader's entries.
   const propose = (bytes = encoded): Promise<Forwarded> => proposeIn(term, bytes, parts);
   const admitted = unhandled.concerns(command) ? await unhandled.admit(command) : command;
+  // A node of 0.7.0 leaves `isCorrected` to its leader.
+  if (command.type === "RunFork") return propose(encodeCommand({ ...command, isCorrected: true }));
   if (hasUpdate(command)) return gate.pass(command, propose);
   return admitted === command ? propose() : propose(encodeCommand(admitted));
 }

@@ -83,6 +83,11 @@ export class BatchChanges implements RunSource {
     return at < 0 ? this.#state.get(key) : (this.#values[at] ?? undefined);
   }
 
+  /** True if this batch has changed a row with `putReadable` or `removeReadable`. */
+  hasChanged(key: string): boolean {
+    return this.#readable.has(key);
+  }
+
   damaged(key: string, cause: MalformedBytesError): Error {
     return this.#readable.has(key) ? cause : this.#state.damaged(key, cause);
   }

@@ -27,6 +27,7 @@ import {
   TIMEOUT_KEY,
   type Update,
 } from "../../model/commands/command.ts";
+import { COMMANDS } from "../../model/commands/command-table.ts";
 import { RUN_STATUSES } from "../../model/commands/fields/command-choices.ts";
 import { decodeOutbox, encodeOutbox, nextStartKey } from "../../model/commands/run-links.ts";
 import {
@@ -54,7 +55,6 @@ import {
   forgetRequest,
   moveRequest,
   putRequest,
-  REQUEST_KINDS,
   requestResult,
   retainRequest,
 } from "../base/requests.ts";
@@ -516,7 +516,7 @@ function runOfMessage(message: Signal | Update | undefined, changes: BatchChange
   if (message?.keepId !== true || changes.knownIds.isNew(message.workflowId)) return null;
   const { type, workflowId, requestId } = message;
   const known = readValue(changes, requestKey(workflowId, requestId), decodeRequestRecord);
-  return known?.kind === REQUEST_KINDS[type] && known.outcome === "done" ? known.runNumber : null;
+  return known?.kind === COMMANDS[type].kind && known.outcome === "done" ? known.runNumber : null;
 }
 
 /** Delivers the message of a start, if it has one, to the run that it has found. */
@@ -604,7 +604,7 @@ function deliver(
   // The id may still be stored with an earlier rejection. That record is deleted first, so that its
   // index row is not orphaned.
   forgetRequest(message, changes);
-  const kind = REQUEST_KINDS[message.type];
+  const kind = COMMANDS[message.type].kind;
   retainRequest(message, { machineTime, kind, outcome: "done", runNumber, status: null }, changes);
 }
 

@@ -69,8 +69,8 @@ const RUN: MessageCodec<ArchivedRun> = messageCodec("ArchivedRun", raftwork.Arch
 
 /** Encodings of these commands, by type. */
 export const ARCHIVE_FORMS: FormsOf<HistoryArchive | HistoryRecall> = {
-  HistoryArchive: tableForm(46, "HistoryArchive", { runs: list(RUN) }),
-  HistoryRecall: tableForm(47, "HistoryRecall", {
+  HistoryArchive: tableForm("HistoryArchive", { runs: list(RUN) }),
+  HistoryRecall: tableForm("HistoryRecall", {
     workflowId: name,
     runNumber: uint64,
     events: bytes,

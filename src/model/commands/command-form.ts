@@ -10,21 +10,17 @@ import { ID_BYTES } from "../base/limits.ts";
 import { type Fields, type MessageClass, messageCodec } from "../wire/message-codec.ts";
 import { bytes, id, malformed, text } from "../wire/wire.ts";
 import type { Command, Failure, Outcome, RunRef } from "./command.ts";
+import { COMMANDS } from "./command-table.ts";
 import { failureFromWire, failureToWire } from "./fields/failure-wire.ts";
 
 type Wire = raftwork.Command.$Properties;
 type Field = NonNullable<Wire["kind"]>;
 type Own<F extends Field> = NonNullable<Wire[F]>;
 
-/** The lowest three bits of the tag of a nested message. */
-export const WIRE_TYPE_MESSAGE = 2;
-
 /** Encoder and decoders of one command type. */
 export interface CommandForm<C> {
-  /** Its field number in proto/command.proto. Never changes. */
-  readonly number: number;
-  /** Encodes a Command with this one field. */
-  readonly encode: (command: C) => Uint8Array;
+  /** Writes the command's own message. */
+  readonly encode: (command: C, writer: MessageWriter) => void;
   /** Decodes the command's own message. @throws {MalformedBytesError} if a field is invalid. */
   readonly decode: (own: MessageReader) => C;
   /** Extracts the command from a generated Command; null if that has another type. */
@@ -36,12 +32,30 @@ export type FormsOf<C extends { readonly type: string }> = {
   readonly [Type in C["type"]]: CommandForm<Extract<C, { readonly type: Type }>>;
 };
 
+/** The lowest three bits of the tag of a nested message. */
+const WIRE_TYPE_MESSAGE = 2;
+
+/** Returns the tag of a command's field in the Command message. */
+export function tagOf(type: Command["type"]): number {
+  return COMMANDS[type].number * 8 + WIRE_TYPE_MESSAGE;
+}
+
+/** Encodes a Command message that has this one command. */
+export function encodeWith<Type extends Command["type"]>(
+  forms: Record<NoInfer<Type>, Pick<CommandForm<never>, "encode">>,
+  command: { readonly type: Type },
+): Uint8Array {
+  const writer = MessageWriter.create().fork(tagOf(command.type));
+  // The form of the command's type accepts it, which the compiler cannot see.
+  forms[command.type].encode(command as never, writer);
+  return writer.ldelim().finish();
+}
+
 /**
- * Creates a form from the command's number, its field in the Command message, and the conversions
+ * Creates a form from the command's field in the Command message, and the conversions
  * to and from its own message.
  */
 export function commandForm<F extends Field, C>(
-  number: number,
   field: F,
   codec: {
     /** The generated message class. */
@@ -52,14 +66,7 @@ export function commandForm<F extends Field, C>(
 ): CommandForm<C> {
   const { message, toWire, fromWire } = codec;
   return {
-    number,
-    encode: (command) => {
-      const writer = MessageWriter.create().fork(number * 8 + WIRE_TYPE_MESSAGE);
-      return message
-        .encode(toWire(command) as never, writer)
-        .ldelim()
-        .finish();
-    },
+    encode: (command, writer) => void message.encode(toWire(command) as never, writer),
     decode: (own) => fromWire(message.decode(own)),
     pick: (wire) => {
       const own = wire[field];
@@ -69,21 +76,20 @@ export function commandForm<F extends Field, C>(
 }
 
 /**
- * Creates a form from the command's number, its type, which is also the name of its message, and a
+ * Creates a form from the command's type, which is also the name of its message, and a
  * table of its fields.
  */
 export function tableForm<
   Type extends Command["type"] & keyof typeof raftwork,
   C extends Extract<Command, { readonly type: Type }>,
 >(
-  number: number,
   type: Type,
   fields: NoInfer<Fields<Omit<C, "type">, Own<Uncapitalize<Type> & Field>>>,
 ): CommandForm<C> {
   const field = `${type.charAt(0).toLowerCase()}${type.slice(1)}` as Field;
   const message = raftwork[type] as MessageClass<Own<Field>>;
   const { toWire, fromWire } = messageCodec<object, object>(type, message, fields);
-  return commandForm(number, field, {
+  return commandForm(field, {
     message,
     toWire,
     fromWire: (wire) => Object.assign({ type }, fromWire(wire)) as C,

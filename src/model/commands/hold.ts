@@ -61,8 +61,8 @@ export const HOLD_CODEC: MessageCodec<Hold> = messageCodec("HoldRecord", raftwor
 
 /** Encoding of the commands. */
 export const HOLD_FORMS: FormsOf<ClusterRelease | EnvironmentSet> = {
-  ClusterRelease: tableForm(38, "ClusterRelease", { requestId: id }),
-  EnvironmentSet: tableForm(39, "EnvironmentSet", {
+  ClusterRelease: tableForm("ClusterRelease", { requestId: id }),
+  EnvironmentSet: tableForm("EnvironmentSet", {
     requestId: id,
     environment: name,
     holds: flag,

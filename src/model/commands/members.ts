@@ -9,7 +9,7 @@ import {
   optional,
 } from "../wire/message-codec.ts";
 import { name, text, uint32, uint64 } from "../wire/wire.ts";
-import { commandLevelFromWire } from "./command-levels.ts";
+import { commandLevelFromWire, versionOf } from "./command-levels.ts";
 
 /** One node of a group. */
 export interface Member {
@@ -87,6 +87,20 @@ export const MEMBERS_CODEC: MessageCodec<Members> = messageCodec(
 /** Returns the highest command level that all these members support. */
 export function levelOfAll(members: readonly Pick<Member, "commandLevel">[]): number {
   return Math.min(...members.map(({ commandLevel }) => commandLevel));
+}
+
+/**
+ * Returns the members below a command level, each with the version that it last ran. The asking
+ * node is left out, because its row shows an earlier version until it has published its own.
+ */
+export function membersBelow(
+  level: number,
+  { members }: Members,
+  ownNodeId: string,
+): { nodeId: string; version: string }[] {
+  return members
+    .filter(({ nodeId, commandLevel }) => commandLevel < level && nodeId !== ownNodeId)
+    .map(({ nodeId, commandLevel }) => ({ nodeId, version: versionOf(commandLevel) }));
 }
 
 /**

@@ -119,14 +119,14 @@ const LIMITS: MessageCodec<QueueLimits> = messageCodec("QueueLimits", raftwork.Q
 
 /** Encodings of the queue commands, by type. */
 export const QUEUE_FORMS: FormsOf<Admit | QueueSet> = {
-  Admit: tableForm(32, "Admit", {
+  Admit: tableForm("Admit", {
     runs: list(refFromWire),
     queue: name,
     windowMs: uint64,
     nextInCycle: optional(uint32),
     stepKeys: optional(list(text)),
   }),
-  QueueSet: commandForm(35, "queueSet", {
+  QueueSet: commandForm("queueSet", {
     message: raftwork.QueueSet,
     toWire: ({ isPaused, limits, ...rest }: QueueSet) => ({
       ...rest,

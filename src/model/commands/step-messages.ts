@@ -78,8 +78,8 @@ export interface AssignmentsAnswer {
   readonly concurrency: number | null;
   /** The worker is closing and accepts no new steps. */
   readonly isDraining: boolean;
-  /** The worker's option; absent from older versions. */
-  readonly payloadBytesMax?: number | undefined;
+  /** The worker's option. */
+  readonly payloadBytesMax: number;
 }
 
 /** Why an attempt did not start. The worker that reports this will not start it later. */
@@ -187,7 +187,7 @@ export function decodeAssignmentsAnswer(encoded: Uint8Array): AssignmentsAnswer 
         ? null
         : uint32(concurrency, `${name}.concurrency`),
     isDraining: flag(wire.isDraining, `${name}.isDraining`),
-    payloadBytesMax: wire.payloadBytesMax || undefined,
+    payloadBytesMax: wire.payloadBytesMax,
   };
 }
 

@@ -44,7 +44,7 @@ const CHUNKS: MessageCodec<StreamChunks> = messageCodec(
 
 /** Encoding of StreamWrite. */
 export const STREAM_FORMS: FormsOf<StreamWrite> = {
-  StreamWrite: tableForm(36, "StreamWrite", {
+  StreamWrite: tableForm("StreamWrite", {
     ...REF_FIELDS,
     key: keyFromWire,
     term: uint64,

@@ -63,7 +63,7 @@ export class NodeGuard implements RunGuard {
   constructor(options: NodeGuardOptions) {
     this.#options = options;
     const { nodeId, logger } = options;
-    this.#records = new BootRecords(resolve(options.dataDir), Date.now(), (error) => {
+    this.#records = new BootRecords(resolve(options.dataDir), (error) => {
       logger.warn({ nodeId, err: error }, RECORDS_FAILED);
     });
     this.#timer = setTimeout(() => this.#records.survived(), UNCLEAN_WITHIN_MS).unref();
@@ -154,8 +154,6 @@ interface Suspect extends RunName {
 }
 
 interface BootRecord {
-  /** Wall clock in ms since 1970. Only older versions read it. */
-  readonly startedAt: number;
   /**
    * True until the process has lived for {@link UNCLEAN_WITHIN_MS}. The time until the next start
    * may be a supervisor's delay.
@@ -205,10 +203,10 @@ export class BootRecords {
   #isClosed = false;
 
   /**
-   * Records a new process instance in a data directory that this process has locked. `nowMs` is the
-   * wall clock; `onFailure` receives read and write errors.
+   * Records a new process instance in a data directory that this process has locked. `onFailure`
+   * receives read and write errors.
    */
-  constructor(dataDir: string, nowMs: number, onFailure: (error: unknown) => void = () => {}) {
+  constructor(dataDir: string, onFailure: (error: unknown) => void = () => {}) {
     this.#bootRecordPath = join(dataDir, "LIFE");
     this.suspectsPath = join(dataDir, "SUSPECTS");
     this.#onFailure = onFailure;
@@ -222,7 +220,6 @@ export class BootRecords {
     if (isGuilty) this.#add({ ...hydrating, why: "uncleanEnd" });
     this.isRecovering = previous?.isYoung === true && previous.afterUnclean;
     this.#record = {
-      startedAt: nowMs,
       isYoung: true,
       afterUnclean: previous !== null,
       hydrating: null,
@@ -346,9 +343,7 @@ function readBootRecord(path: string): BootRecord | null {
   const text = readText(path);
   if (text === null) return null;
   const read = parsed(text);
-  const startedAt = read?.["startedAt"];
   return {
-    startedAt: typeof startedAt === "number" ? startedAt : 0,
     isYoung: read?.["isYoung"] === true,
     afterUnclean: read?.["afterUnclean"] === true,
     hydrating: runOf(read?.["hydrating"]),

@@ -319,7 +319,7 @@ test("a run is identified although the line before its own was truncated", async
   while (!readFileSync(suspectsPath, "utf8").slice(cut.length).trimStart().endsWith("\n"));
   watch.ended();
   await watch.close();
-  const book = new BootRecords(dataDir, 0);
+  const book = new BootRecords(dataDir);
   expect(book.suspicionOf(run)).toBe("stuckTurn");
   book.close();
 });
@@ -421,14 +421,14 @@ describe("the crash-loop guard", () => {
     { ends: ["crash", "late crash"], isRecovering: false },
     { ends: ["crash", "close"], isRecovering: false },
     { ends: ["close", "crash"], isRecovering: false },
-  ])("after $ends it is active: $isRecovering, however late the restarts", (one) => {
-    for (const [at, end] of one.ends.entries()) {
-      const book = new BootRecords(dataDir, at * 5 * MINUTE);
+  ])("after $ends it is active: $isRecovering", (one) => {
+    for (const end of one.ends) {
+      const book = new BootRecords(dataDir);
       if (end === "late crash") book.survived();
       if (end === "close") book.close();
       else book.abandon();
     }
-    const last = new BootRecords(dataDir, 20 * MINUTE);
+    const last = new BootRecords(dataDir);
     expect(last.isRecovering).toBe(one.isRecovering);
     last.survived();
     expect(last.isRecovering).toBe(false);
@@ -437,10 +437,10 @@ describe("the crash-loop guard", () => {
 
   test("suspects the run that was being loaded at two consecutive unclean exits, until it is cleared", () => {
     const other = { workflowId: "other", runNumber: 1 };
-    const chance = new BootRecords(dataDir, 0);
+    const chance = new BootRecords(dataDir);
     chance.hydrating(other);
     chance.abandon();
-    const first = new BootRecords(dataDir, 500);
+    const first = new BootRecords(dataDir);
     expect(first.suspicionOf(other)).toBeUndefined();
     expect(first.isBlamed(other)).toBe(true);
     // It comes back this time, and another one does not.
@@ -448,22 +448,22 @@ describe("the crash-loop guard", () => {
     first.hydrating(run);
     expect(first.isBlamed(other)).toBe(false);
     first.abandon();
-    const again = new BootRecords(dataDir, 700);
+    const again = new BootRecords(dataDir);
     expect(again.suspicionOf(run)).toBeUndefined();
     again.hydrating(run);
     again.abandon();
-    const second = new BootRecords(dataDir, 1000);
+    const second = new BootRecords(dataDir);
     expect(second.suspicionOf(run)).toBe("uncleanEnd");
     expect(second.suspicionOf({ ...run, runNumber: 4 })).toBeUndefined();
     second.hydrating(run);
     second.hydrating(null);
     second.clearSuspicion({ ...run, workflowId: "other" });
     second.abandon();
-    const third = new BootRecords(dataDir, 2000);
+    const third = new BootRecords(dataDir);
     expect(third.suspicionOf(run)).toBe("uncleanEnd");
     third.clearSuspicion(run);
     third.close();
-    const fourth = new BootRecords(dataDir, 3000);
+    const fourth = new BootRecords(dataDir);
     expect(fourth.suspicionOf(run)).toBeUndefined();
     fourth.close();
     fourth.close();
@@ -475,7 +475,7 @@ describe("the crash-loop guard", () => {
       join(dataDir, "SUSPECTS"),
       `${JSON.stringify({ ...run, why: "stuckTurn" })}\nnull\n{"workflowId": 5}\n{"workflo`,
     );
-    const book = new BootRecords(dataDir, 5000);
+    const book = new BootRecords(dataDir);
     expect(book.suspicionOf(run)).toBe("stuckTurn");
     expect(book.isRecovering).toBe(false);
     book.close();

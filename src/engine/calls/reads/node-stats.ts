@@ -1,6 +1,6 @@
 /**
  * Statistics that only a node itself knows. Other nodes request them with the same RPC as queries
- * to runs; an older version that does not know the request refuses it.
+ * to runs.
  */
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
@@ -48,8 +48,7 @@ export interface NodeStatsSource {
 }
 
 /**
- * Encodes a request for a node's stats, or for its steps of a run. An older version ignores the run
- * and answers with its stats.
+ * Encodes a request for a node's stats, or for its steps of a run.
  */
 export function encodeStatsQuestion(run?: RunName): Uint8Array {
   return raftwork.AskRequest.encode({ ...run, stats: true }).finish();

@@ -103,7 +103,7 @@ export class RemoteWorker implements StepWorker {
    * worker's deadline.
    */
   #leaseToken = NO_LEASE_TOKEN;
-  #state: "unknown" | "open" | "tooOld" | "away" = "unknown";
+  #state: "unknown" | "open" | "away" = "unknown";
   #isSending = false;
   #offers = 0;
   #pollMs = POLL_MIN_MS / 2;
@@ -271,7 +271,7 @@ export class RemoteWorker implements StepWorker {
     }
     if (answer.type !== "unclear") {
       for (const attempt of isNew) attempt.isMaybeThere = false;
-      this.#state = answer.type === "tooOld" ? "tooOld" : "away";
+      this.#state = "away";
     }
     // The request has failed, so its attempts return to the front of the queue to be resent.
     this.#waiting = this.#pending([...attempts, ...this.#waiting]);
@@ -322,7 +322,7 @@ export class RemoteWorker implements StepWorker {
 
   #checkLimit({ payloadBytesMax }: AssignmentsAnswer): void {
     const { nodeId: peer, payloadBytesMax: leaderPayloadBytesMax, logger } = this.#options;
-    if (payloadBytesMax === undefined || payloadBytesMax === leaderPayloadBytesMax) return;
+    if (payloadBytesMax === leaderPayloadBytesMax) return;
     logger.warn(
       { peer, payloadBytesMax, leaderPayloadBytesMax },
       "a node has another payloadBytesMax than the leader, so a large value may be refused on one and accepted on the other; set the same on every node",
@@ -564,7 +564,7 @@ export class RemoteAttempt {
     const { worker, scheduler } = this.#options;
     if (what.type !== "notBegun") worker.window.served();
     else if (what.why === "late") worker.window.late(worker.count, scheduler.now());
-    // "lasts" reports a long-running attempt. Only leaders of earlier releases need it; this leader
+    // "lasts" reports a long-running attempt. Only workers of 0.7.0 send it; this leader
     // measures the age itself.
     if (what.type === "lasts") return;
     if (what.type !== "heartbeat") this.#end(what, tookMs);

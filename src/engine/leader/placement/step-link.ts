@@ -14,8 +14,6 @@ export type StepLinkAnswer =
   | { readonly type: "answered"; readonly payload: Uint8Array }
   /** The request was certainly not delivered, so its steps can safely go to another worker. */
   | { readonly type: "unreached" }
-  /** The node's version cannot run steps for other nodes. */
-  | { readonly type: "tooOld" }
   /** The request may have been handled, or may still be. */
   | { readonly type: "unclear" };
 

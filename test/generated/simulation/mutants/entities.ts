@@ -37,7 +37,7 @@ export const ENTITY_MUTANTS: readonly Mutant[] = [
   }),
   mutant("entities: start repeats its update", "a repeated updateWithStart is booked twice", {
     file: "src/machine/runs/starts.ts",
-    original: 'known?.kind === REQUEST_KINDS[type] && known.outcome === "done"',
+    original: 'known?.kind === COMMANDS[type].kind && known.outcome === "done"',
     replacement: 'known?.kind === "signal" && known.outcome === "done"',
   }),
   mutant("entities: fork forgets its ids", "an update is booked again after a delete", {
