@@ -282,3 +282,15 @@ function objectOf(input: unknown, field: string): Readonly<Record<string, unknow
   }
   return Object.fromEntries(Object.entries(input).filter(([, value]) => value !== undefined));
 }
+
+/** An execution that can be undone. */
+export interface Done {
+  /** Id of its item; undefined if that has ended in an earlier run. */
+  readonly id?: string | undefined;
+  readonly node: AnyGraphNode;
+  readonly nodeName: string;
+  readonly config: unknown;
+  readonly data: unknown;
+  /** Key of its step; undefined if an earlier run made it. */
+  readonly key?: string | undefined;
+}

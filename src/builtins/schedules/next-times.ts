@@ -10,6 +10,12 @@ export interface DueTime {
   readonly dueAt: number;
 }
 
+/** A period in which runs of earlier times were in progress. `until` is null while one still is. */
+export interface BusyTime {
+  readonly from: number;
+  readonly until: number | null;
+}
+
 /** A request for the next times. */
 export interface TimesRequest {
   /** Exclusive lower bound, in ms since 1970. */

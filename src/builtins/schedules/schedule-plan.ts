@@ -8,8 +8,7 @@
  * `catchUp`.
  */
 import { isDeepStrictEqual } from "node:util";
-import type { BusyTime } from "./due-times.ts";
-import { countTimes, type DueTime, dueTimes, nextTimes } from "./next-times.ts";
+import { type BusyTime, countTimes, type DueTime, dueTimes, nextTimes } from "./next-times.ts";
 import { LATE_MS, type ScheduleSpec, type ScheduleTiming } from "./schedule-spec.ts";
 
 /** The options that decide which times get a run. */

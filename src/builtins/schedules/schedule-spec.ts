@@ -13,7 +13,7 @@ import type {
 import type { QueryType, SignalType, UpdateType } from "../../api/workflows/messages.ts";
 import type { SCHEDULE_FORK, SCHEDULE_INHERITED, SCHEDULE_RULES } from "../../model/base/names.ts";
 import { METADATA_KEY } from "../../model/base/names.ts";
-import type { DueTimesState } from "./due-times.ts";
+import type { DueTimesState } from "../../stored/due-times.ts";
 import type { Progress } from "./schedule-plan.ts";
 import type { StartedTimes } from "./started-times.ts";
 

@@ -1,19 +1,14 @@
-/**
- * Retries and discards the dead letters of graphs, and finds those that an older version has left.
- */
+/** Retries and discards the dead letters of graphs. */
 
 import { eachConcurrently } from "../../api/clients/bulk.ts";
 import type { CallBounds, RunTarget } from "../../api/clients/service.ts";
 import type { DeadLetter } from "../../api/descriptions/description.ts";
 import { HandlerNotFoundError, InvalidArgumentError } from "../../errors/index.ts";
 import { GRAPH_QUERIES } from "../../model/base/names.ts";
-import { rulesOf } from "../../model/base/replay-rules.ts";
 import { decodePayload, encodePayload } from "../../model/values/payload-codec.ts";
-import { isRecordedAsSuspended } from "../cache/eviction.ts";
 import { signalRequestId } from "../execution/context/send-ids.ts";
 import type { ChildrenChoice } from "../execution/graphs/node-children.ts";
-import { readStart } from "../leader/runs/run-ends.ts";
-import type { CallContext, GroupParts } from "./call-context.ts";
+import type { CallContext } from "./call-context.ts";
 import { queryRun, signalRun } from "./run-calls.ts";
 
 const CONCURRENCY = 16;
@@ -82,28 +77,4 @@ export async function settleDeadLetters(
  */
 export function letterRequestId(requestId: Uint8Array, id = ""): Uint8Array {
   return signalRequestId(`${requestId.join()} ${id}`);
-}
-
-/**
- * Loads the suspended graph runs that may have unrecorded dead letters, one at a time. The leader
- * records a loaded graph's dead letters in the state, where operators find them. Releases before
- * the rule `notesDeadLetters` did not, and nothing else would load such a run.
- */
-export async function loadOlderGraphs(
-  { applyLoop, scheduler, engine }: GroupParts,
-  definition: { readonly name: string; readonly version: number },
-): Promise<void> {
-  const { dispatchTerm: term, machine } = applyLoop;
-  const { name: workflowName, version: workflowVersion } = definition;
-  if (term === null || !engine.runStatus.isGraph({ workflowName, workflowVersion })) return;
-  const isOwn = (run: { workflowName: string; workflowVersion: number }): boolean =>
-    run.workflowName === workflowName && run.workflowVersion === workflowVersion;
-  for (const run of [...machine.activeRuns()].filter(isOwn)) {
-    await new Promise<void>((resolve) => scheduler.setImmediate(resolve));
-    if (applyLoop.dispatchTerm !== term) return;
-    if (machine.activeRun(run.workflowId) !== run || !isRecordedAsSuspended(run)) continue;
-    const { rules, input } = readStart(applyLoop.overlay, run);
-    if (!rulesOf(rules).notesDeadLetters && Buffer.from(input).includes('"keepsDeadLetters":true'))
-      await engine.runStatus.inspect(run);
-  }
 }

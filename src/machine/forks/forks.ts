@@ -133,7 +133,8 @@ export function startFork(
   const unhandled =
     run.workflowId === source.workflowId ? droppedOf(source, command) : source.unhandled;
   // The index lists only ended runs, so an active source is added when it ends. Without
-  // `isCorrected` it is added at once, as releases through 0.5.0 do (corrections.ts).
+  // `isCorrected` it is added at once, as releases through 0.5.0 do
+  // (stored/misapplied-commands.ts).
   if (owed.length === 0 && !(command.isCorrected && source.status === "running")) {
     indexOwing(source, source, false, changes);
     const isNewest = readHead(changes, source.workflowId).runNumber === source.runNumber;

@@ -58,7 +58,7 @@ export interface NodeHostOptions {
   /** Maximum size of a journal file, in bytes. @defaultValue that of the storage */
   readonly journalFileBytes?: number | undefined;
   /**
-   * True for a real directory, which an earlier release may have damaged (torn-save.ts).
+   * True for a real directory, which an earlier release may have damaged (stored/torn-save.ts).
    * @defaultValue false
    */
   readonly mayBeTorn?: boolean | undefined;
@@ -314,7 +314,7 @@ async function repairTornSave(store: NodeStore, logger: Logger): Promise<void> {
   if (!store.groups.includes(ONLY_GROUP)) return;
   const group = store.group(ONLY_GROUP);
   if (group.appliedIndex === group.lastIndex()) return;
-  const { repairOfTornSave } = await import("./torn-save.ts");
+  const { repairOfTornSave } = await import("../../stored/torn-save.ts");
   const changes = repairOfTornSave(group, logger);
   if (changes === null) return;
   const { appliedIndex, generation, confState } = group;

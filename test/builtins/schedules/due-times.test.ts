@@ -2,7 +2,7 @@
 // after an outage, and overlapped if the run of an earlier time was in progress.
 import { expect, test } from "vitest";
 import type { OverlapPolicy } from "../../../src/api/descriptions/description.ts";
-import { DueTimes } from "../../../src/builtins/schedules/due-times.ts";
+import { DueTimes } from "../../../src/stored/due-times.ts";
 
 /**
  * Starts a run whenever one may start, up to `until`; each takes `lastsMs`. Returns the times and

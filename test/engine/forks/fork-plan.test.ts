@@ -5,11 +5,11 @@
  */
 import { expect, test } from "vitest";
 import { summarize } from "../../../src/engine/forks/fork-events.ts";
-import { withGuessedFacts } from "../../../src/engine/forks/fork-guesses.ts";
 import { planFork } from "../../../src/engine/forks/fork-plan.ts";
 import type { Command, Failure, RunStart } from "../../../src/model/commands/command.ts";
 import { failureOf } from "../../../src/model/failures/failure.ts";
 import { encodePayload } from "../../../src/model/values/payload-codec.ts";
+import { withGuessedFacts } from "../../../src/stored/fork-guesses.ts";
 
 const REF = { workflowId: "w", runId: new Uint8Array(16) };
 const payload = encodePayload(null, { field: "value", limitBytes: 100 });

@@ -9,7 +9,7 @@ import { Machine } from "../../../src/machine/machine.ts";
 import { checkCommand } from "../../../src/model/commands/command.ts";
 import { batchMachineTime, decodeBatch, encodeBatch } from "../../../src/model/wire/batch.ts";
 import { Overlay } from "../../../src/replication/storage/group/overlay.ts";
-import { repairOfTornSave } from "../../../src/runtime/host/torn-save.ts";
+import { repairOfTornSave } from "../../../src/stored/torn-save.ts";
 import { recordLog } from "../../generated/operator/logs.ts";
 import { Nodes } from "../../generated/operator/nodes.ts";
 import { MemoryState } from "../../support/nodes/memory-state.ts";

@@ -11,7 +11,7 @@
  *
  * The usual facts take four or five bytes. The leader cannot omit them for a call that simply
  * follows the previous event, because it does not know which event its proposal will follow in the
- * log. For older histories, engine/forks/fork-guesses.ts estimates the facts.
+ * log. For older histories, stored/fork-guesses.ts estimates the facts.
  */
 import type { raftwork } from "../../../gen/raftwork.js";
 import { choice, flag, text, uint32 } from "../../wire/wire.ts";

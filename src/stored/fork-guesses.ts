@@ -1,16 +1,13 @@
 /**
  * To plan a fork, the planner needs facts about each step: after which event it was called, which
- * step it follows, and what it undoes. Histories from before the replay rule `recordsCalls` lack
- * them, so this file guesses them from names, times and the texts of errors. The planner treats
- * guessed and recorded facts alike.
+ * step it follows, and what it undoes. Runs that releases through 0.3.0 started (before the replay
+ * rule `recordsCalls`) lack them, so this file guesses them from names, times and the texts of
+ * errors. The planner treats guessed and recorded facts alike.
  *
  * Do not extend this file. If a fork needs another fact, record it
  * (model/commands/fields/call-facts.ts).
  */
-import { compensatedSaga } from "../../model/base/operation-key.ts";
-import type { Failure, RunStart } from "../../model/commands/command.ts";
-import { UNDOES_EARLIER, UNDOES_UNNAMED } from "../../model/commands/fields/call-facts.ts";
-import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
+
 import {
   type EventSummary,
   firstOfParallel,
@@ -18,7 +15,11 @@ import {
   isSameFailure,
   isScopeTimeout,
   nameOf,
-} from "./fork-events.ts";
+} from "../engine/forks/fork-events.ts";
+import { compensatedSaga } from "../model/base/operation-key.ts";
+import type { Failure, RunStart } from "../model/commands/command.ts";
+import { UNDOES_EARLIER, UNDOES_UNNAMED } from "../model/commands/fields/call-facts.ts";
+import { decodeWithoutTypes } from "../model/values/payload-codec.ts";
 
 const IN_HANDLER = /(?:^|\/)(?:signal|update):[^/]*\//;
 

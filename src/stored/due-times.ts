@@ -1,13 +1,14 @@
 /**
- * DueTimes chooses the times of a schedule under rules 1, until the schedule is switched to rules 2
- * (schedule-plan.ts). Recorded histories replay through it, so its behaviour must not change.
+ * DueTimes chooses the times of a schedule that a release through 0.2.0 started, until
+ * schedule-upgrades.ts switches it to planning its times (builtins/schedules/schedule-plan.ts).
+ * Recorded histories replay through it, so its behaviour must not change.
  *
  * A time is *overlapped* if it was due while the run of an earlier time was in progress. A time
  * that is late for another reason, such as an outage, gets its run as long as it is within the
  * window.
  */
-import type { OverlapPolicy } from "../../api/descriptions/description.ts";
-import type { DueTime } from "./next-times.ts";
+import type { OverlapPolicy } from "../api/descriptions/description.ts";
+import type { BusyTime, DueTime } from "../builtins/schedules/next-times.ts";
 
 /** The state that is carried over when the schedule continues as new. */
 export interface DueTimesState {
@@ -17,12 +18,6 @@ export interface DueTimesState {
   readonly knownThrough: number;
   readonly busy: BusyTime | null;
   readonly buffered: DueTime | null;
-}
-
-/** A period in which runs of earlier times were in progress. `until` is null while one still is. */
-export interface BusyTime {
-  readonly from: number;
-  readonly until: number | null;
 }
 
 /** How times are chosen. */

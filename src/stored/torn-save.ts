@@ -1,6 +1,6 @@
 /**
  * Repairs a directory that a release through 0.5.0 has damaged as it stopped at a copied message
- * (machine/corrections.ts).
+ * (misapplied-commands.ts).
  *
  * With a Raft thread, such a node still saved its state after the failed entry had changed the
  * unsaved events of its runs: a run that the entry ends has lost them, and one that it appends to
@@ -14,18 +14,17 @@
  * byte.
  */
 
-import { copyOf } from "../../machine/base/run-events.ts";
-import { readHead, recordsOf } from "../../machine/base/run-view.ts";
-import { wasMisapplied } from "../../machine/corrections.ts";
-import { Machine, type RunView } from "../../machine/machine.ts";
+import { copyOf } from "../machine/base/run-events.ts";
+import { readHead, recordsOf } from "../machine/base/run-view.ts";
+import { Machine, type RunView } from "../machine/machine.ts";
 import {
   type Command,
   decodeCommand,
   encodeCommand,
   START_KEY,
-} from "../../model/commands/command.ts";
-import { levelOfAll } from "../../model/commands/members.ts";
-import { encodeParent, parentKey } from "../../model/commands/run-links.ts";
+} from "../model/commands/command.ts";
+import { levelOfAll } from "../model/commands/members.ts";
+import { encodeParent, parentKey } from "../model/commands/run-links.ts";
 import {
   decodeRequestRecord,
   decodeRunRecord,
@@ -36,25 +35,28 @@ import {
   type HistoryRecord,
   RUN_FLAGS,
   type RunRecord,
-} from "../../model/runs/run-record.ts";
+} from "../model/runs/run-record.ts";
 import {
   headKey,
   historyKey,
   parseWorkflowId,
   type RunName,
   runKey,
-} from "../../model/state/state-keys.ts";
-import type { StateChanges, StateReader } from "../../model/state/state-reader.ts";
-import { batchMachineTime, decodeBatch, encodeBatch } from "../../model/wire/batch.ts";
-import { Overlay } from "../../replication/storage/group/overlay.ts";
-import type { GroupStore } from "../../replication/storage/group/store.ts";
-import type { Logger } from "../../util/base/logger.ts";
+} from "../model/state/state-keys.ts";
+import type { StateChanges, StateReader } from "../model/state/state-reader.ts";
+import { batchMachineTime, decodeBatch, encodeBatch } from "../model/wire/batch.ts";
+import { Overlay } from "../replication/storage/group/overlay.ts";
+import type { GroupStore } from "../replication/storage/group/store.ts";
+import type { Logger } from "../util/base/logger.ts";
+import { wasMisapplied } from "./misapplied-commands.ts";
 
 type Journal = Pick<
   GroupStore,
   "appliedIndex" | "diskState" | "firstIndex" | "lastIndex" | "entries"
 >;
 
+/** The command level of 0.6.0, which does not damage a directory in this way. */
+const CORRECTED_LEVEL = 7;
 const AT = { group: 0, index: 0 };
 const MAY_STOP: ReadonlySet<string> = new Set(["RunContinueAsNew", "RunFork", "ChildAdopt"]);
 /** Longer than events stay unsaved, in ms. */
@@ -80,7 +82,7 @@ export function repairOfTornSave(journal: Journal, logger: Logger): StateChanges
   if (failed === undefined || !commands.some(({ type }) => MAY_STOP.has(type))) return null;
   const saved = new Machine({ group: 0, state: disk });
   const { members } = saved.members();
-  if (members.length > 1 && levelOfAll(members) >= 7) return null;
+  if (members.length > 1 && levelOfAll(members) >= CORRECTED_LEVEL) return null;
   // All entries need the least rewinding. The recent ones depend on no run that has been deleted
   // since.
   const all = batches(journal.firstIndex(), appliedIndex + 1);
@@ -123,7 +125,7 @@ function recompute(disk: StateReader, earlier: readonly Uint8Array[], failed: Ui
   for (const batch of earlier) rewound.apply(batch);
   const { machine, state } = rewound;
   const view = machine.view();
-  if (commandsOf(failed).every((command) => !wasMisapplied(command, view))) return repair;
+  if (!commandsOf(failed).some((command) => wasMisapplied(command, view))) return repair;
   const lengths = new Map(Array.from(view.runs.values(), (run) => [run, run.historyLength]));
   // The changes of this entry do not reach `state`.
   machine.apply({ index: 0, bytes: adapted(failed) });

@@ -1,19 +1,22 @@
 /**
- * Marks the continuations and forks that releases through 0.5.0 apply wrongly. The first three of
- * these mistakes can stop a node of such a release:
+ * Recognizes the continuations and forks that releases through 0.5.0 applied wrongly. Later
+ * releases set `isCorrected` in such a command, and apply repeats the mistakes only without it:
  * - A message that a fork has copied to another workflow id still names the old id, and those
  *   releases look for its request there.
  * - A second fork may retain an update's request (`heldBy`), and they expect that fork to be the
  *   active run.
  * - They list a fork's source among the ended runs that owe something although it is still active,
  *   and never remove that row.
- * - They leave the id of an answered update with the first of several forks. That stops no node, so
- *   a fork is not delayed until the upgrade for this alone.
+ * - They leave the id of an answered update with the first of several forks.
  *
- * The leader sets `isCorrected` in these commands, whichever node has planned them. That field
- * makes apply handle them correctly, and its command level keeps the command out of the log while
- * such a release is a member.
+ * The first three could stop a node, after which its directory may need torn-save.ts.
  */
+
+import type { BatchChanges } from "../machine/base/batch-changes.ts";
+import { acceptedRequest } from "../machine/base/requests.ts";
+import { findRun, type RunView } from "../machine/base/run-view.ts";
+import { isWhole } from "../machine/forks/forks.ts";
+import { messagesIn } from "../machine/runs/unhandled.ts";
 import type {
   Command,
   RunContinueAsNew,
@@ -21,21 +24,8 @@ import type {
   Signal,
   Update,
 } from "../model/commands/command.ts";
-import type { BatchChanges } from "./base/batch-changes.ts";
-import { acceptedRequest } from "./base/requests.ts";
-import { findRun, type RunView } from "./base/run-view.ts";
-import { isWhole } from "./forks/forks.ts";
-import { messagesIn } from "./runs/unhandled.ts";
 
-/** Returns a fork or a continuation with `isCorrected`, and any other command itself. */
-export function withCorrections(command: Command): Command {
-  if (command.type === "RunContinueAsNew" || command.type === "RunFork")
-    return { ...command, isCorrected: true };
-  if (command.type !== "ChildAdopt" || !command.resume?.fork) return command;
-  return { ...command, resume: { fork: { ...command.resume.fork, isCorrected: true } } };
-}
-
-/** True if a release through 0.5.0 applies the command wrongly. For torn-save.ts. */
+/** True if a release through 0.5.0 may have stopped at the command. */
 export function wasMisapplied(command: Command, state: BatchChanges): boolean {
   if (command.type === "RunContinueAsNew") return carriesCopy(command, state);
   const fork = command.type === "ChildAdopt" ? command.resume?.fork : command;
