@@ -323,7 +323,7 @@ export const PAGES: readonly Page[] = [
   {
     file: "types.md",
     title: "Other types",
-    summary: "types that a program rarely names, and deprecated names",
+    summary: "types that a program rarely names, and the deprecated `ctx.patched`",
     introduction:
       "The compiler infers these types. They are exported so that it can write them into the declarations of your own library.",
     sections: {
@@ -333,7 +333,7 @@ export const PAGES: readonly Page[] = [
         "Signals SignalsOf SignalType Queries QueriesOf QueryType Updates UpdatesOf UpdateType MessageFn None",
       Arguments:
         "StartArgs StartUpdateArgs ContinueArgs KnownName Named ScheduleOf AttributeValue AttributeChanges MetadataInput StandardSchemaV1 StandardResult",
-      Deprecated: "ctx.patched BrokenLinkAnswer ForkedRunAnswer RunStatusText",
+      Deprecated: "ctx.patched",
     },
   },
 ];

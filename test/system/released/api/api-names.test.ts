@@ -1,6 +1,6 @@
 /**
- * Goal: the docs teach no deprecated name. Method: the shipped types in lib/ are compared with the
- * table of deprecated names.
+ * Goal: the docs teach no deprecated name. Method: the names that the shipped types in lib/ mark as
+ * deprecated are searched for in the docs, the examples and the templates.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,12 +8,15 @@ import ts from "typescript";
 import { expect, test } from "vitest";
 import { examplesOf, programsOf, root } from "../../examples/programs.ts";
 
-const TABLE_PAGE = "docs/reference/upgrading.md";
 /**
  * The prose of these pages may use a deprecated name, because it explains what existing programs
  * do.
  */
-const PAGES_ON_OLD_CODE = [TABLE_PAGE, "docs/reference/code-changes.md", "docs/errors.md"];
+const PAGES_ON_OLD_CODE = [
+  "docs/reference/upgrading.md",
+  "docs/reference/code-changes.md",
+  "docs/errors.md",
+];
 /**
  * The API reference lists them. Its examples are checked in the doc comments that they come from.
  */
@@ -32,26 +35,24 @@ const deprecated = Object.values<{ types?: string }>(
     ? []
     : deprecatedIn(ts.createSourceFile(types, read(types), ts.ScriptTarget.ES2022, true)),
 );
-const table = /^## Deprecated names$(.*?)^## /ms.exec(read(TABLE_PAGE))?.[1] ?? "";
-/** The names in the table. A member keeps its dot, as in `.patched`. */
-const listed = [...table.matchAll(/^\| `(?:\w+(?=\.))?([.\w]+)`/gm)].map(([, name = ""]) => name);
 
+/** Returns the deprecated names below a node. A member gets a dot, as in `.patched`. */
 function deprecatedIn(node: ts.Node): string[] {
   const { name } = node as ts.NamedDeclaration;
-  const names = name !== undefined && ts.getJSDocDeprecatedTag(node) ? [name.getText()] : [];
+  const dot = ts.isTypeElement(node) || ts.isClassElement(node) ? "." : "";
+  const names = name !== undefined && ts.getJSDocDeprecatedTag(node) ? [dot + name.getText()] : [];
   node.forEachChild((child) => {
     names.push(...deprecatedIn(child));
   });
   return names;
 }
 
-test("the shipped types mark as deprecated exactly what the table lists", () => {
-  expect(listed).toContain(".patched");
-  expect(deprecated.toSorted()).toEqual(listed.map((name) => name.replace(".", "")).sort());
+test("the only deprecated name is the one that stored histories need", () => {
+  expect(deprecated).toEqual([".patched"]);
 });
 
-test("docs, examples and the examples in doc comments use no deprecated name", () => {
-  const pages = ["README.md", ...filesIn("docs"), ...filesIn("examples")].filter(
+test("docs, examples, templates and the examples in doc comments use no deprecated name", () => {
+  const pages = ["README.md", ...["docs", "examples", "templates"].flatMap(filesIn)].filter(
     (path) => !OTHER_FOLDERS.test(path) && !PAGES_ON_OLD_CODE.includes(path),
   );
   const texts = [
@@ -60,7 +61,7 @@ test("docs, examples and the examples in doc comments use no deprecated name", (
     ...filesIn("src").flatMap(examplesOf),
   ];
   const uses = texts.flatMap(({ name, code }) =>
-    listed.filter((old) => code.includes(old)).map((old) => `${name}: ${old}`),
+    deprecated.filter((old) => code.includes(old)).map((old) => `${name}: ${old}`),
   );
   expect(uses).toEqual([]);
 });
