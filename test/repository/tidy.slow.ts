@@ -418,9 +418,7 @@ describe("documents", () => {
 
   test("docs/README.md names every page of the guide and the references", () => {
     const text = read("docs/README.md");
-    // These pages only keep released addresses alive.
-    const pointers = [":!docs/guide/first-workflow.md", ":!docs/guide/forks.md"];
-    const pages = tracked("docs/api/*.md", "docs/guide/*.md", "docs/reference/*.md", ...pointers);
+    const pages = tracked("docs/api/*.md", "docs/guide/*.md", "docs/reference/*.md");
     expect(pages.length).toBeGreaterThan(10);
     expect(pages.filter((path) => !text.includes(`](${path.slice("docs/".length)})`))).toEqual([]);
   });
