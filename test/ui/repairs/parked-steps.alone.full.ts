@@ -68,29 +68,23 @@ test.each([1440, 390])("the buttons decide on a step and on a cause, at %i px", 
   expect([...bank.keys.values()].map(({ size }) => size)).toEqual([1, 1, 1, 1, 1]);
 });
 
-test("`complete --` completes a step, unless an older completion script may have called it", async () => {
+test("no completion script completes a step, and arguments may start with a dash", async () => {
   await using served = await openServed([payment]);
   const { runtime } = served;
   const shell = new Shell(served.server.url);
   onTestFinished(() => shell.close());
-  await parkPayments(runtime, "-a", "backup", "quiet");
-  expect(await shell.run("raftwork complete -- -a charge -5")).toContain("completed step");
-  expect(await endOf(runtime, "-a")).toBe(-5);
-
-  expect(await shell.run("raftwork __tab complete -- quiet charge 1")).toBe(":4\n");
-  for (const tab of ["2>/dev/null", "ActiveHelp=0"]) {
-    const output = await shell.run(`${tab} raftwork complete -- quiet charge 1`);
-    expect(output).toMatch(/^:4\n.*exit code 2/s);
+  await parkPayments(runtime, "-a", "backup");
+  expect(await shell.run("raftwork __tab complete -- backup charge 1")).toBe(":4\n");
+  // The scripts of 0.5.0 make these calls.
+  for (const id of ["backup", "-a"]) {
+    const output = await shell.run(`raftwork complete -- ${id} charge 1`);
+    expect(output).toMatch(/^Expected an id or a flag .* ID -- STEP JSON.*exit code 2/s);
   }
-  expect(await shell.run("raftwork complete -- quiet charge 2 >/dev/null 2>&1")).toBe("");
-  expect(await endOf(runtime, "quiet")).toBe(2);
 
-  // A request for completions has a short timeout.
-  await expect
-    .poll(() => shell.run("raftwork complete -- backup charge 1"), EVENTUALLY)
-    .toMatch(/ID -- STEP.*code 2/s);
   await shell.run("raftwork complete backup -- charge -2");
   expect(await endOf(runtime, "backup")).toBe(-2);
+  await shell.run("raftwork complete --json -- -a charge -5");
+  expect(await endOf(runtime, "-a")).toBe(-5);
 });
 
 test("the command decides on a step and on a cause", async () => {
