@@ -70,7 +70,7 @@ test.each(IDS)("%j is treated only as a workflow id", async (workflowId) => {
   }
 });
 
-test.each([...IDS, "eu/orders/7", "a//b", "a%2Fb", "a\\b", "a;b", "a+b", "a."])(
+test.each([...IDS, "eu/orders/7", "a//b", "a%2Fb", "a\\b", "a;b", "a+b", "a.", "\ufeffa"])(
   "the path of %j is the same after a proxy has decoded it",
   (id) => {
     expect(pathPart(id)).toMatch(/^~[\w-]+$/);
