@@ -15,7 +15,7 @@ const PAUSE_MS_MIN = 200;
 /** The pause grows with the number of waits, so that the node's load does not. */
 const PAUSE_MS_PER_WAIT = 0.1;
 /**
- * An older node refuses the shared check. Then this many waits of each refused request are woken,
+ * If the shared check is refused, as by a proxy, this many waits of each refused request are woken,
  * and each asks for its own result. The others get their turn in later checks.
  */
 const TURNS = 32;

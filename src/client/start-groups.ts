@@ -1,6 +1,6 @@
 /**
  * Sends the starts of one bulk call in groups, one request at a time. A start that its group leaves
- * undecided continues alone, as do all starts at a node without `POST /starts`.
+ * undecided continues alone, as do all starts if `POST /starts` is refused, as by a proxy.
  *
  * Invariants: a start has one request id, however it is sent. One that may have been applied never
  * fails as if it had had no effect.

@@ -100,20 +100,14 @@ export interface BulkAnswer {
   readonly done: number;
   /** Runs to which the action does not apply, and children that are left to their parent. */
   readonly skipped: number;
-  /**
-   * Those of `skipped` whose parent is not in the cause, and may have made up for them. Older nodes
-   * omit it.
-   */
-  readonly skippedChildren?: number | undefined;
-  /** Those of `skipped` that owe something. Older nodes omit it. */
-  readonly skippedOwing?: number | undefined;
-  /**
-   * Those of `skipped` whose retry or fork would repeat a step that has had its effect. Older nodes
-   * omit it.
-   */
-  readonly skippedEffects?: number | undefined;
-  /** Those of `skipped` that were not forked because they are blocked. Older nodes omit it. */
-  readonly skippedBlocked?: number | undefined;
+  /** Those of `skipped` whose parent is not in the cause, and may have made up for them. */
+  readonly skippedChildren: number;
+  /** Those of `skipped` that owe something. */
+  readonly skippedOwing: number;
+  /** Those of `skipped` whose retry or fork would repeat a step that has had its effect. */
+  readonly skippedEffects: number;
+  /** Those of `skipped` that were not forked because they are blocked. */
+  readonly skippedBlocked: number;
   readonly refused: number;
   /** Error of the first refusal. */
   readonly refusal: string | null;
@@ -242,7 +236,7 @@ export function bulkTitle({ do: action, isOver, done, matched }: BulkAnswer): st
  */
 export function bulkOutcomes(bulk: BulkAnswer): string[] {
   const { done, completed, running, failedAgain, skipped, refused, refusal } = bulk;
-  const { skippedChildren = 0, skippedOwing = 0, skippedEffects = 0, skippedBlocked = 0 } = bulk;
+  const { skippedChildren, skippedOwing, skippedEffects, skippedBlocked } = bulk;
   const isRepair = bulk.do === "fork" || bulk.do === "retry" || bulk.do === "complete";
   const explained = skippedChildren + skippedOwing + skippedEffects + skippedBlocked;
   const counts = [

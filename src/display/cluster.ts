@@ -35,7 +35,7 @@ export const HELD_TEXT =
 /** The warning that goes with a release; `backupTime` is formatted. */
 export function releaseWarning(
   backupTime: string,
-  dueHandlers = 0,
+  dueHandlers: number,
   inboxRows: number | null = 0,
 ): string {
   const runs = dueHandlers === 1 ? "1 ended run" : `${dueHandlers} ended runs`;

@@ -29,12 +29,13 @@ export interface ForkPreviewAnswer {
   readonly repeated: readonly RepeatedStep[];
   /**
    * The steps from after the failure that keep their results, and have no `afterFailure` of their
-   * own. Older nodes omit this, `newKeys` and `owed`.
+   * own.
    */
-  readonly keptAfterFailure?: readonly RepeatedStep[] | undefined;
+  readonly keptAfterFailure: readonly RepeatedStep[];
   /** The steps that failed or did not end, and run again with a new idempotency key. */
-  readonly newKeys?: readonly RepeatedStep[] | undefined;
-  readonly owed?: readonly OwedStep[] | undefined;
+  readonly newKeys: readonly RepeatedStep[];
+  /** The failed compensations that would not be retried. */
+  readonly owed: readonly OwedStep[];
   /**
    * The failures that a function caught before it threw an error of its own. Their steps fail
    * again.
@@ -98,7 +99,7 @@ export function stepText({ workflowName, kind, name, count }: RepeatedStep): str
 }
 
 function sectionsOf(preview: ForkPreviewAnswer): PreviewSection[] {
-  const { repeated, keptAfterFailure = [], newKeys = [], owed = [], isComplete } = preview;
+  const { repeated, keptAfterFailure, newKeys, owed, isComplete } = preview;
   const section = (title: string, steps: string[], isWarning = true): PreviewSection[] =>
     steps.length > 0 ? [{ title, steps, isWarning }] : [];
   const warnings = [

@@ -68,7 +68,6 @@ export function forkTexts(
     forkFrom?: number | undefined;
   },
 ): string[] {
-  // An older node sends none of the lists.
   const line = (title: string, keys: readonly string[] = []): string[] => {
     const names = [...new Set(keys.map((key) => rowName(operationName(key))))];
     const more = names.length > KEPT_SHOWN_MAX ? ` and ${names.length - KEPT_SHOWN_MAX} more` : "";
@@ -115,8 +114,7 @@ export function owedTexts(
     | "unconsumedSignals"
   >,
 ): string[] {
-  // An older node sends none.
-  const owed = run.owedCompensations ?? [];
+  const owed = run.owedCompensations;
   const name = `${quoted(run.workflowId)} --run ${run.runNumber}`;
   const retry = run.status === "running" ? "Retry it once the run has ended" : "Retry it";
   const lines = owed.slice(0, OWED_SHOWN_MAX).map((key) => {
@@ -143,10 +141,10 @@ export function owedTexts(
     lines.push(
       `Has given up the step ${left.join(", ")}. If it was parked, its history has the idempotency key. Check the effect, then: raftwork dismiss ${name}`,
     );
-  const signals = (run.unconsumedSignals ?? []).map((one) => `${one.name} (event ${one.index})`);
+  const signals = run.unconsumedSignals.map((one) => `${one.name} (event ${one.index})`);
   if (signals.length > OWED_SHOWN_MAX) signals.splice(OWED_SHOWN_MAX, Infinity, "and more");
   if (signals.length > 0) lines.push(`Signals that nothing has consumed: ${signals.join(", ")}`);
-  const all = run.unhandledMessages ?? [];
+  const all = run.unhandledMessages;
   const shown = all
     .slice(0, OWED_SHOWN_MAX)
     .map(({ kind, name: of, index, needsNewId, mayBeHandled }) => {

@@ -44,7 +44,7 @@ export interface QueueAnswer {
    * The steps that use the queue, with the 100 keys that have the most waiting steps; null if the
    * leader did not report them.
    */
-  readonly steps?: StepQueueAnswer | null | undefined;
+  readonly steps: StepQueueAnswer | null;
   /**
    * Only with `?workflowId=`: the estimated position of that run, from 1. Null if it is not ready
    * to start in this queue, or if the cluster has more than 200,000 open runs.

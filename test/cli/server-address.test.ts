@@ -109,23 +109,6 @@ test("a change of the cluster with an unknown outcome is not sent to another nod
   expect(fetch).toHaveBeenCalledTimes(1);
 });
 
-test("a node that refuses request ids gets a change once, without one", async () => {
-  const detail = "Expected requestId in the query to be one of run";
-  const headers = { "content-type": "application/problem+json" };
-  const refusal = JSON.stringify({ status: 400, code: "ERR_INVALID_ARGUMENT", detail });
-  const hasId: boolean[] = [];
-  vi.stubGlobal("fetch", ({ searchParams }: URL) => {
-    hasId.push(searchParams.has("requestId"));
-    if (!searchParams.has("requestId")) return Promise.reject(failing("ECONNRESET"));
-    return Promise.resolve(new Response(refusal, { status: 400, headers }));
-  });
-  const client = await ApiClient.open({ url: "a.test,b.test" });
-  await expect(client.request("/runs/r/terminate", { body: {} })).rejects.toThrow(
-    "the outcome of the request is unknown",
-  );
-  expect(hasId).toEqual([true, true, false]);
-});
-
 test("another server is not mistaken for a node", async () => {
   vi.stubGlobal("fetch", () => {
     const response = new Response("<html>", { headers: { "content-type": "text/html" } });

@@ -178,7 +178,7 @@ describe("after the answer to a group is lost", () => {
     });
   };
 
-  test("a node without the route starts nothing twice", async () => {
+  test("a refusal of the route starts nothing twice", async () => {
     const client = await losing(
       (fetch) => (url, init) => fetch(new URL(url.href.replace("/starts", "/unknown")), init),
     );

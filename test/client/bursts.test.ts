@@ -18,7 +18,7 @@ function scripted(options: Partial<ConnectOptions> = {}, failure?: () => Promise
   const seen = {
     open: 0,
     openMax: 0,
-    isOlder: false,
+    refusesChecks: false,
     isDown: false,
     ids: new Set<string | null>(),
     paths: [] as string[],
@@ -32,7 +32,7 @@ function scripted(options: Partial<ConnectOptions> = {}, failure?: () => Promise
     if (failure && hostname === "a.test") return failure();
     if (seen.isDown) return network("ECONNREFUSED")();
     if (pathname.endsWith("/pending")) {
-      if (seen.isOlder) return new Response(null, { status: 404 });
+      if (seen.refusesChecks) return new Response(null, { status: 404 });
       const { results } = JSON.parse(init.body as string) as { results: { workflowId: string }[] };
       return Response.json({
         pending: results.map((one) => Number(one.workflowId) > scheduler.now()),
@@ -139,15 +139,18 @@ test.each(["runs", "starts"])("a call does not pass its start in POST /%s", asyn
   await Promise.all([client.close(), starts, calls]);
 });
 
-test.each([false, true])("old waits do not delay a short one (older node: %s)", async (isOlder) => {
-  const { client, run, seen, scheduler, settled, sleep } = scripted();
-  seen.isOlder = isOlder;
-  const slow = times(100, () => errorOf(run(1e9).waitForCompletion()));
-  await settled(sleep(2500));
-  await settled(run(2650).waitForCompletion());
-  expect(scheduler.now()).toBe(2651);
-  await Promise.all([client.close(), slow]);
-});
+test.each([false, true])(
+  "old waits do not delay a short one (shared check refused: %s)",
+  async (refusesChecks) => {
+    const { client, run, seen, scheduler, settled, sleep } = scripted();
+    seen.refusesChecks = refusesChecks;
+    const slow = times(100, () => errorOf(run(1e9).waitForCompletion()));
+    await settled(sleep(2500));
+    await settled(run(2650).waitForCompletion());
+    expect(scheduler.now()).toBe(2651);
+    await Promise.all([client.close(), slow]);
+  },
+);
 
 test.each([
   { text: "timed out", failure: FROZEN, isLost: true },
@@ -228,9 +231,9 @@ test("slow runs delay neither a call, a result nor the timeout of a wait", async
   expect(seen.ids.size).toBeLessThan(2 * 64 + 20);
 });
 
-test("waits take turns on a node that cannot check them together", async () => {
+test("waits take turns if their shared check is refused", async () => {
   const { client, run, seen, scheduler, settled } = scripted();
-  seen.isOlder = true;
+  seen.refusesChecks = true;
   const slow = times(100, () => errorOf(run(1e9).waitForCompletion()));
   await settled(run(500).waitForCompletion());
   expect(scheduler.now()).toBeLessThan(3000);

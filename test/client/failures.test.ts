@@ -316,15 +316,3 @@ test("a user's fetch gets no body for a request that has none", async () => {
   await caller.countRuns();
   expect(bodies).toEqual([undefined]);
 });
-
-test("a schedule is not sent to a node that does not know its start options", async () => {
-  const detail = "Expected start in the body to be absent";
-  const headers = { "content-type": "application/problem+json" };
-  const body = JSON.stringify({ status: 400, code: "ERR_INVALID_ARGUMENT", detail });
-  const { remote, requests, settled } = scripted([
-    async () => new Response(body, { status: 400, headers }),
-  ]);
-  const made = remote.schedule("sync", { scheduleId: "s", every: "1h", start: { queueKey: "a" } });
-  await expect(settled(made)).rejects.toThrow("an older one at http://a.test");
-  expect(requests).toHaveLength(1);
-});

@@ -66,8 +66,7 @@ export function Figures() {
       try {
         figures.value = await read<FiguresAnswer>("/cluster/figures");
       } catch {
-        // Keep the last response. The top bar reports a lost connection, and an older node does not
-        // have this route.
+        // Keep the last response. The top bar reports a lost connection.
       }
     };
     void load();

@@ -52,7 +52,7 @@ export function useForkPreview(request: PreviewRequest | null): ForkPreview {
       .then((result) => {
         if (!isCurrent) return;
         loaded.value = { id, result };
-        if (typeof result !== "string" && result.keptAfterFailure?.length)
+        if (typeof result !== "string" && result.keptAfterFailure.length > 0)
           keepsStepsOf.value = path;
       });
     return () => {

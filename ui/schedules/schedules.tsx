@@ -273,8 +273,7 @@ function RecentRuns({ schedule }: { readonly schedule: ScheduleAnswer }) {
 
 /** Names the run for which the schedule skips its times, if there is one. */
 function Skipped({ schedule }: { readonly schedule: ScheduleAnswer }) {
-  // A node of an older version does not send the field.
-  if (!schedule.skipped) return null;
+  if (schedule.skipped === null) return null;
   const { count, since, workflowId } = schedule.skipped;
   const target = { page: "runs", run: workflowId, number: null, at: null } as const;
   return (

@@ -385,7 +385,7 @@ class ToolCall {
             : await isApprovedInput({ input, shown: decision.shown }, parse);
         step.abortSignal.throwIfAborted();
         if (isAllowed) return unreserved(await this.#storable(step, await next(step)));
-        // Nodes of earlier releases could not replay a second request, so the model has to make it.
+        // The history of a run with older rules has no second request, so the model has to make it.
         if (!support.rules.recordsToolCalls || approvalCount >= APPROVALS_MAX)
           throw new NonRetryableError(changed);
         const dynamic = this.#tool["type"] === "dynamic";

@@ -6,7 +6,8 @@ import type { CallOptions } from "./run.ts";
 /** The context of a command handler: that of a step, and the sender. */
 export interface CommandContext extends StepContext {
   /**
-   * Id of the node on which `broadcastCommand` was called; null if that node runs release 0.1.0.
+   * Id of the node on which `broadcastCommand` was called; null in a command that release 0.1.0 has
+   * stored.
    */
   readonly senderNodeId: string | null;
 }

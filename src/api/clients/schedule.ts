@@ -135,7 +135,6 @@ export interface Schedule<Run = WorkflowRun, Input = unknown> {
    * sequentially, or all at once with `overlap: "allowAll"`. The schedule remembers which times had
    * a run even after those runs are deleted. Resolves when the request is committed.
    * @throws {InvalidArgumentError} if `to` is before `from`.
-   * @throws {UpgradeInProgressError} for `rerun`, until all nodes have a version that supports it.
    *
    * @example
    * ```ts
@@ -202,7 +201,6 @@ export interface ScheduleCalls {
    * @throws {InvalidArgumentError} for an invalid option, before anything is written.
    * @throws {WorkflowNotRegisteredError} if no node has the workflow.
    * @throws {ValidationError} if the input does not match its schema.
-   * @throws {UpgradeInProgressError} for an option in `start` that some node does not support yet.
    *
    * @example
    * ```ts

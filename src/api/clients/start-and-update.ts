@@ -6,7 +6,6 @@ import {
   InvalidArgumentError,
   PayloadTooLargeError,
   RunEndedError,
-  UpgradeInProgressError,
   WaitTimeoutError,
   WorkflowIdConflictError,
   WorkflowNotRegisteredError,
@@ -16,13 +15,12 @@ import type { RunHandle, UpdateHandle } from "./run-handle.ts";
 import { UPDATE_IN_BODY } from "./start-request.ts";
 
 /**
- * True if nothing was written, because a node is too old for a start with an update or lacks its
- * schema, or the two are too large.
+ * True if nothing was written, because the node lacks the schema of the update, or the start and
+ * the update together are too large.
  */
 export function needsTwoCalls(error: unknown): boolean {
   if (error instanceof InvalidArgumentError) return error.field === UPDATE_IN_BODY;
-  if (error instanceof WorkflowNotRegisteredError) return true;
-  return error instanceof UpgradeInProgressError || error instanceof PayloadTooLargeError;
+  return error instanceof WorkflowNotRegisteredError || error instanceof PayloadTooLargeError;
 }
 
 /** Bounds the retries: a workflow that ends before it accepts the update may do so every time. */

@@ -460,8 +460,5 @@ function encoded(value: unknown, field: string, limitBytes: number): Uint8Array 
   return encodeChecked(value, { field, limitBytes }).payload;
 }
 
-/**
- * The `field` of the error with which a node refuses an HTTP start that has an update. An older
- * node does not know the key, and says the same.
- */
+/** The `field` of the error with which a node refuses an HTTP start that has an update. */
 export const UPDATE_IN_BODY = "update in the body";

@@ -14,9 +14,7 @@ export interface ClusterMember {
   readonly nodeId: string;
   /** Address at which others reach it, as far as this node knows. */
   readonly address: string;
-  /**
-   * Its option `labels`, up to the first 64. Empty until every member runs release 0.2.0 or later.
-   */
+  /** Its option `labels`, up to the first 64. */
   readonly labels: readonly string[];
   readonly role: MemberRole;
   readonly isLeader: boolean;

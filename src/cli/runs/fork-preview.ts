@@ -52,7 +52,7 @@ export async function chosenOptions(
   const { stdin, stdout, stderr } = process;
   const mayAsk = stdin.isTTY && stdin.readable && stdout.isTTY && stderr.isTTY && !yes;
   const preview = await readPreview(choices).catch((error: unknown) => {
-    // The fork reports a refusal itself, and an older node has no previews.
+    // The fork reports a refusal itself.
     if (!(error instanceof CommandError) || (mayAsk && error.exitCode === EXIT.unreached))
       throw error;
   });
@@ -62,7 +62,7 @@ export async function chosenOptions(
       `${oneLine(`Warning: ${subject}: ${what}: ${steps.map(stepText).join(", ")}. ${advice}`)}\n`,
     );
   };
-  const { restartedChildren = [], keptAfterFailure = [] } = preview;
+  const { restartedChildren = [], keptAfterFailure } = preview;
   if (restartedChildren.length > 0 && mayAsk) {
     const answer = await ask(subject, preview, "Resume or restart the children?", CHILDREN_TEXTS);
     return chosenOptions(subject, readPreview, { ...flags, children: answer });

@@ -48,7 +48,7 @@ export function isBrief(response: Response): boolean {
 export const HEARTBEAT_MS = 15_000;
 
 const JSON_LINES = "application/x-ndjson";
-/** Not a query parameter: nodes of earlier versions refuse an unknown one, but ignore this. */
+/** The parameter of the header `accept` with which a client asks for heartbeats. */
 const WANTS_HEARTBEAT = /;\s*heartbeat=true/;
 
 /** Returns true if the client asks for JSON lines. */

@@ -141,7 +141,7 @@ async function clusterOf(node: ServedNode): Promise<ClusterAnswer> {
     dueHandlers: (await heldHandlers(node.core.group.reader.state)).length,
     ...(inboxCounter && inbox?.waiting.rows !== 0 && { inboxRows: inbox?.waiting.rows ?? null }),
   };
-  return { asOf: node.asOf(), ...stats, ...(held && { held }), inbox, standing: quorumText(stats) };
+  return { asOf: node.asOf(), ...stats, held, inbox, standing: quorumText(stats) };
 }
 
 const duration = v.union([v.number(), v.string()]);
