@@ -8,7 +8,7 @@
  */
 import { createHash } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
-import { outcomes, retention } from "./index.mjs";
+import { outcomes, RELEASES, retention } from "./index.mjs";
 
 const ONCE = { retry: { maximumAttempts: 1 } };
 /** Two results of this size make a history of two parts. */
@@ -32,7 +32,7 @@ const VIEW = `select workflow_id, run_number, workflow_name, workflow_version, s
   from raftwork.ended_runs where ended_at <= $1 order by workflow_id, run_number`;
 /** Keeps the leader from deleting a row that it has delivered, as a crash between the two would. */
 const KEEP_TAKEN = `create function public.refuse() returns trigger language plpgsql as $$ begin raise 'refused'; end $$;
-  create trigger keep before delete on raftwork.inbox for each row when (old.workflow_id = 'taken') execute function public.refuse()`;
+  create trigger keep before delete on raftwork.inbox for each row when (old.workflow_id like 'taken%') execute function public.refuse()`;
 
 const ended = (run) => Promise.allSettled([run.waitForCompletion()]);
 
@@ -41,17 +41,18 @@ async function until(isTrue) {
 }
 
 /**
- * Returns the scenario for the build whose exports are `raftwork`, `postgres` and `testing`. `pool`
- * connects to the database of the log.
+ * Returns the scenario of `commit` for the build whose exports are `raftwork`, `postgres` and
+ * `testing`. `pool` connects to the database of the log.
  */
-export function databaseScenario({ raftwork, postgres, testing }, pool) {
+export function databaseScenario(commit, { raftwork, postgres, testing }, pool) {
   const executed = [];
   const define = (name, fn) => raftwork.defineWorkflow({ name, version: 1, retention }, fn);
   const record = (ctx, name) => void executed.push(`${ctx.workflowId} ${name}`);
   const step = (ctx, name, fn, options) =>
     ctx.step(name, (stepContext) => record(ctx, name) ?? fn(stepContext), options);
   const rows = async (text, values) => (await pool.query(text, values)).rows;
-  const kit = { define, record, step, rows, testing, pool, jobs: postgres.inbox() };
+  const hasCancels = RELEASES.indexOf(commit) >= RELEASES.indexOf("856890fd");
+  const kit = { define, record, step, rows, testing, pool, jobs: postgres.inbox(), hasCancels };
   return {
     /** The definitions of the first node. */
     workflows: workflows(kit),
@@ -103,6 +104,14 @@ function workflows({ define, record, step }) {
         await saga.waitForSignal("never");
       }),
     ),
+    define("cleansUp", async (ctx) => {
+      try {
+        return await ctx.waitForSignal("never");
+      } catch ({ message }) {
+        const items = await ctx.scope("undo", collect, { shield: true });
+        return { message, ...items };
+      }
+    }),
     define("dates", async (ctx) => {
       const bids = await ctx.replicatedVar("bids", []);
       ctx.onQuery("bids", () => bids.value);
@@ -159,15 +168,40 @@ async function start(runtime, kit) {
   await until(async () => isSettled(await rows(ROWS)));
 
   const taken = await runtime.startWorkflow("list", null, { workflowId: "taken" });
+  if (kit.hasCancels) await deliverCancels(runtime, kit);
   await rows(KEEP_TAKEN);
-  await jobs.signal(pool, "taken", "item", "once");
+  // One transaction, so that the leader has delivered both rows before it fails to delete them.
+  const client = await pool.connect();
+  await client.query("begin");
+  await jobs.signal(client, "taken", "item", "once");
+  if (kit.hasCancels) await jobs.cancel(client, "takenCancel");
+  await client.query("commit");
+  client.release();
   await until(async () => {
     for await (const { type } of taken.history()) if (/signal/i.test(type)) return true;
     return false;
   });
+  if (!kit.hasCancels) return;
+  // A second delivery of the cancel would end this run too.
+  await ended(runtime.getRun("takenCancel"));
+  await runtime.startWorkflow("list", "next", { workflowId: "takenCancel", ifClosed: "startNew" });
 }
 
-async function insert({ jobs, pool, rows }) {
+/** Leaves a cancel that is delivered, one that waits behind its start, and one that is refused. */
+async function deliverCancels(runtime, { jobs, pool, rows }) {
+  for (const workflowId of ["takenCancel", "cancelPlain"])
+    await runtime.startWorkflow("list", null, { workflowId });
+  for (const workflowId of ["cancelDelivered", "cancelReady"])
+    await runtime.startWorkflow("cleansUp", null, { workflowId });
+  await jobs.cancel(pool, "cancelDelivered", { reason: "ordered twice" });
+  await jobs.startWorkflow(pool, "deployed", "waited", { workflowId: "cancelWaiting" });
+  await jobs.cancel(pool, "cancelWaiting");
+  await jobs.cancel(pool, "cancelMissing");
+  const isSettled = (all) => all.length === 7 && all.filter(({ code }) => code).length === 5;
+  await until(async () => isSettled(await rows(ROWS)));
+}
+
+async function insert({ jobs, pool, rows, hasCancels }) {
   await rows("drop function public.refuse cascade");
   const input = { when: new Date(5), map: new Map([["a", 1n]]) };
   const signal = { name: "item", payload: new Uint8Array([1]) };
@@ -184,6 +218,10 @@ async function insert({ jobs, pool, rows }) {
   await rows(`insert into raftwork.inbox (workflow_id, body) values
     ('plain', '{"workflow": "list", "input": {"order": 7}}'),
     ('plain', '{"signal": {"name": "item", "payload": {"cents": 500}}}')`);
+  if (!hasCancels) return;
+  await jobs.cancel(pool, "cancelReady", { reason: "during the outage" });
+  await rows(`insert into raftwork.inbox (workflow_id, body) values
+    ('cancelPlain', '{"cancel": {"reason": "by a trigger"}}')`);
 }
 
 /** Returns the number of events and the hash of each history. */
@@ -219,7 +257,8 @@ async function resume(runtime, kit) {
   await runtime.getRun("parent").fork({ children: "resume" });
   await runtime.getRun("cutOff").fork({ cancelled: true });
 
-  for (const id of ["delivered", "waiting", "taken", "ready", "plain"])
+  const cancelled = kit.hasCancels ? ["takenCancel", "cancelDelivered", "cancelReady"] : [];
+  for (const id of ["delivered", "waiting", "taken", "ready", "plain", ...cancelled])
     await jobs.signal(pool, id, "item", "close");
   await until(async () => (await rows(ROWS)).every(({ status }) => status === "refused"));
   found.refused = await rows(ROWS);

@@ -24,9 +24,8 @@ export const retention = "36500d";
  */
 export async function loadScenario(commit, { raftwork, durable }) {
   const commits = RELEASES.slice(0, RELEASES.indexOf(commit) + 1);
-  const parts = await Promise.all(
-    commits.map((name) => import(new URL(`${name}.mjs`, folder).href)),
-  );
+  const names = commit === "856890fd" ? [...commits, "mistakes"] : commits;
+  const parts = await Promise.all(names.map((name) => import(new URL(`${name}.mjs`, folder).href)));
   const executed = [];
   const record = (name) => void executed.push(name);
   const define = (name, fn, options = {}) =>
@@ -54,11 +53,15 @@ export async function loadScenario(commit, { raftwork, durable }) {
      * file.
      */
     compacts: parts.some((part) => part.compacts),
+    /** The workflow ids of the forks that are meant to be blocked. */
+    blockedForks: parts.flatMap((part) => part.blockedForks ?? []),
     /** Step functions that were called in this process, sorted. */
     executed: () => executed.toSorted((one, other) => (one < other ? -1 : 1)),
     async start(runtime) {
-      // At the same time, so that the timers of all parts are pending at the kill.
-      await Promise.all(parts.map((part) => part.start(runtime, kit)));
+      // The parts with timers start last, and together, so that all timers are pending at the kill.
+      for (const part of parts) if (part.hasNoTimers) await part.start(runtime, kit);
+      const timed = parts.filter((part) => !part.hasNoTimers);
+      await Promise.all(timed.map((part) => part.start(runtime, kit)));
     },
     async resume(runtime) {
       const observed = {};

@@ -20,6 +20,7 @@ import { hasCompressedTable } from "../support/tables.ts";
 
 interface Scenario {
   readonly workflows: raftwork.AnyWorkflow[];
+  readonly blockedForks: readonly string[];
   executed(): string[];
   resume(runtime: raftwork.WorkflowRuntime): Promise<unknown>;
   outcomes(runtime: raftwork.WorkflowRuntime): Promise<Record<string, string>>;
@@ -49,9 +50,10 @@ async function unpack(commit: string): Promise<string> {
  * Rejects when a run is blocked, with the reason. Without it the test would wait for that run until
  * it times out.
  */
-function blocked(runtime: raftwork.WorkflowRuntime): Promise<never> {
+function blocked(runtime: raftwork.WorkflowRuntime, { blockedForks }: Scenario): Promise<never> {
   return new Promise((_resolve, reject) => {
     runtime.events.on("runBlocked", ({ workflowId, error }) => {
+      if (blockedForks.includes(workflowId)) return;
       reject(new Error(`run "${workflowId}" does not replay: ${error.message}`));
     });
   });
@@ -87,14 +89,14 @@ async function restoredFrom(options: raftwork.RuntimeOptions): Promise<string> {
 /** Runs that had ended before the kill are replayed only for a query or a fork. */
 async function expectHistoriesToReplay(
   runtime: raftwork.WorkflowRuntime,
-  workflows: readonly raftwork.AnyWorkflow[],
+  { workflows, blockedForks }: Scenario,
 ): Promise<void> {
   const { runs } = await runtime.listRuns({}, { limit: 1000 });
   for (const { workflowId, runNumber, workflowName, workflowVersion } of runs) {
     const workflow = workflows.find(
       ({ name, version }) => name === workflowName && version === workflowVersion,
     );
-    if (workflow === undefined) continue;
+    if (workflow === undefined || (blockedForks.includes(workflowId) && runNumber > 1)) continue;
     const history = await recordHistory(runtime.getRun(workflowId, { runNumber }).history());
     const { mismatches } = await replayHistory(workflow, history);
     expect(mismatches, `${workflowId} #${runNumber}`).toEqual([]);
@@ -119,7 +121,7 @@ test.each(CASES)("runs in a data directory of $name end as they do under it", as
   {
     await using runtime = await raftwork.WorkflowRuntime.open(options);
     reportUnfinished(runtime);
-    const failure = blocked(runtime);
+    const failure = blocked(runtime, scenario);
     // Loads the run index, which must then follow the runs of the release to their ends.
     await runtime.countRuns();
     if (input.isRestored) await runtime.cluster.release();
@@ -144,7 +146,7 @@ test.each(CASES)("runs in a data directory of $name end as they do under it", as
   expect(await failed.catch((error) => raftwork.matchesError(error, RangeError))).toBe(true);
 
   expect(scenario.executed()).toEqual(expected.executedAfterRestart);
-  await expectHistoriesToReplay(runtime, workflows);
+  await expectHistoriesToReplay(runtime, scenario);
 });
 
 test("the data directory of 89263839 has a compressed table", async () => {

@@ -29,7 +29,7 @@ interface Expected {
 
 const { databaseScenario } = (await import(
   new URL("../scenario/database.mjs", import.meta.url).href
-)) as { databaseScenario: (build: object, pool: Pool) => Scenario };
+)) as { databaseScenario: (commit: string, build: object, pool: Pool) => Scenario };
 
 /** The states that a recording must have, or it would guard less than the goal says. */
 const STATES = `select
@@ -52,7 +52,7 @@ test.each(WITH_DATABASE)(
     const pool = new Pool({ connectionString: url });
     onTestFinished(() => pool.end());
     const expected = recorded(commit, "database-expected.json") as Expected;
-    const scenario = databaseScenario({ raftwork, postgres, testing }, pool);
+    const scenario = databaseScenario(commit, { raftwork, postgres, testing }, pool);
     const workflows = [...scenario.workflows, scenario.deployed];
     const options = { workflows, callTimeout: "2m", logLevel: "silent" } as const;
     const open = () =>

@@ -47,7 +47,7 @@ async function record() {
     return JSON.parse(fs.readFileSync(join(reports, `${name}.json`), "utf8"));
   };
   const before = runPhase("start");
-  await databaseScenario(build, pool).insert();
+  await databaseScenario(commit, build, pool).insert();
   await pool.end();
   const statements = dump();
   save(statements, before, runPhase("resume"));
@@ -101,7 +101,7 @@ async function runNode() {
     return apply.call(this, entry);
   };
   const pool = new Pool({ connectionString: url });
-  const scenario = databaseScenario(build, pool);
+  const scenario = databaseScenario(commit, build, pool);
   const isFirst = phase === "start";
   const runtime = await raftwork.WorkflowRuntime.open({
     // The first node writes snapshots, which then have archived runs. The second finds the stored
