@@ -536,11 +536,130 @@ function rules5Program() {
   );
 }
 
+/** Holds one or two resources around `body`. Their disposals are steps, which may be shielded. */
+function using(...body) {
+  const disposal = weighted(
+    [6, () => step({ ms: 10 })],
+    [1, () => step({ ms: 10, fails: "always" })],
+    [1, () => ({ type: "scope", shield: true, body: [step()] })],
+  );
+  const inner = below(4) === 0 ? [using(...body)] : body;
+  return { type: "using", body: inner, disposal: [disposal] };
+}
+
+/** A scope times out while its function or its handler holds a resource. */
+function disposalAtTimeout() {
+  const scope = oneOf(
+    { type: "scope", body: [using(sleep(500))] },
+    { type: "serve", body: [sleep(500)], onNote: [using(sleep(500))] },
+  );
+  const body = [{ ...scope, timeoutMs: 250 }];
+  const first = { type: "catchTimeout", body, onTimeout: [step()], onError: [step()] };
+  return startingWith(first, [act("note")]);
+}
+
+/** A run is cancelled while its function, its saga or its handler holds a resource. */
+function disposalAtCancel() {
+  const held = () => using(sleep(2000));
+  const saga = { type: "saga", body: [step({ ms: 10, undo: "compensate" }), held()] };
+  const provoking = [{ type: "deposit", afterMs: 30 }, act("cancel")];
+  const first = oneOf(held(), saga, caught(sleep(2000), [step()]));
+  return startingWith(first, provoking, { onDeposit: maybe(60, [held()]) });
+}
+
+/**
+ * A saga holds a resource when its run is cut off or a branch beside it fails. A fork undoes it.
+ */
+function disposalInFork() {
+  const saga = { type: "saga", body: [step({ ms: 10, undo: "compensate" }), using(sleep(2000))] };
+  const failing = step({ ms: 400, fails: "untilFork" });
+  const fork = { type: "fork", cancelled: maybe(50, true) };
+  const provoking = oneOf([fork], [act("terminate"), fork]);
+  return startingWith({ type: "all", body: [saga, failing] }, provoking);
+}
+
+/**
+ * A flow node throws the GraphLimitError of a child graph. Its own graph has an error edge or keeps
+ * dead letters, and may reach its own limit too.
+ */
+function limitOfChildGraph() {
+  const node = (next) => ({ type: "node", ms: 10, undo: maybe(50, "compensate"), next });
+  const child = { type: "graph", executionsMax: 1, next: [node([node()])] };
+  const hasErrorEdge = maybe(60, true);
+  const flow = { type: "flow", hasErrorEdge, body: [{ type: "throwCause", body: [child] }] };
+  const root = { type: "graph", executionsMax: maybe(25, 2, 3), next: [flow, graphNode(1)] };
+  return hasErrorEdge ? { root, actions: actions() } : withDeadLetters(root);
+}
+
+/** The function returns or fails while a child, which is in a saga, or a step is still open. */
+function openAtEnd() {
+  const saga = { type: "saga", body: [step({ ms: 10, undo: "compensate" }), sleep(2000)] };
+  const child = () => ({ type: "child", ...childOptions(), body: [structuredClone(saga)] });
+  const open = oneOf(
+    { type: "startChild", body: [child()] },
+    { type: "unawaited", body: [child()] },
+    { type: "unawaited", body: [child(), step({ ms: 400 })] },
+  );
+  const last = oneOf([], [sleep(150)], [sleep(150)], [sleep(150), { type: "throw" }]);
+  return { root: { type: "workflow", body: [step(), open, ...last] }, actions: actions() };
+}
+
+/** Two waits for one signal are open together, because the first has lost a race or on purpose. */
+function waitsOfOneName() {
+  const wait = (timeoutMs) => ({ type: "wait", signal: "yes", timeoutMs });
+  const lost = { type: "race", body: [wait(), sleep(10)] };
+  const first = oneOf(
+    { type: "sequence", body: [lost, wait(450)] },
+    { type: "all", direct: maybe(50, true), body: [wait(450), wait(450)] },
+  );
+  return startingWith(caught(first), [{ ...act("yes"), times: oneOf(1, 2) }]);
+}
+
+/** Parallel nodes of a graph write one key, which has no reducer. */
+function writesToOneKey() {
+  const writer = () => ({
+    type: "node",
+    ms: oneOf(10, 100, 400),
+    undo: maybe(30, "compensate"),
+    result: "oneKey",
+    next: list(0, 1, () => graphNode(0)),
+  });
+  const root = { type: "graph", next: list(2, 5, writer) };
+  return { root, actions: maybe(50, actions()) ?? [] };
+}
+
+/** The function changes a date of a variable in place, and stores what a later read shows. */
+function dateChangedInPlace() {
+  const change = oneOf("changeNew", "hold changeFirst", "hold take changeTaken");
+  const probe = (names) => ({ type: "probe", probes: names });
+  const body = [probe(change), step(), probe("show showNew")];
+  const reads = { type: "reads", shape: oneOf("date", "dated", "nested"), items: 2, body };
+  return startingWith(reads, []);
+}
+
+/**
+ * Programs for the places where replay rules 6 differ from rules 5, and for doubtful code that both
+ * accept. A run that has such code in its past must continue, even if new runs are refused it.
+ */
+function rules6Program() {
+  return weighted(
+    [4, disposalAtTimeout],
+    [3, disposalAtCancel],
+    [2, disposalInFork],
+    [3, limitOfChildGraph],
+    [3, openAtEnd],
+    [2, waitsOfOneName],
+    [2, writesToOneKey],
+    [1, dateChangedInPlace],
+  );
+}
+
 /**
  * Returns the program of a seed. Each part of its root has a unique `name`. From seed 1001 on, a
  * workflow starts with a rare situation; from 2001 on, programs are about replay rules 3; from 3001
  * on, they are graphs of registered nodes; from 4001 on, they are about replay rules 4; from 5001
- * on, they have parked steps, appends and keyed steps; from 6001 on, they are about replay rules 5.
+ * on, they have parked steps, appends and keyed steps; from 6001 on, they are about replay rules 5;
+ * from 7001 on, they are about replay rules 6.
  */
 export function programOf(seed) {
   state = Math.imul(seed, 0x9e3779b1);
@@ -552,6 +671,7 @@ export function programOf(seed) {
     rules4Program,
     level6Program,
     rules5Program,
+    rules6Program,
   ];
   const program = draw[Math.floor((seed - 1) / 1000)](seed);
   for (const [at, part] of flatten(program.root).entries()) part.name = `${part.type}${at}`;

@@ -257,6 +257,23 @@ export class Workflows {
       case "unstorable":
         return this.#unstorable(block, frame);
       default:
+        return this.#callOfRules6(block, frame);
+    }
+  }
+
+  #callOfRules6(block, frame) {
+    switch (block.type) {
+      case "using":
+        return this.#using(block, frame);
+      case "catchTimeout":
+        return this.#catchTimeout(block, frame);
+      case "throwCause":
+        return this.#throwCause(block, frame);
+      case "startChild":
+        return this.#startChild(block, frame);
+      case "unawaited":
+        return this.#unawaited(block, frame);
+      default:
         throw new Error(`unknown block ${block.type}`);
     }
   }
@@ -378,6 +395,43 @@ export class Workflows {
     return ctx.step(block.name, perform, { ...this.#stepOptions(block), compensate });
   }
 
+  /** Holds a resource whose disposal makes calls. If both throw, the error is a SuppressedError. */
+  async #using({ body, disposal }, frame) {
+    // oxlint-disable-next-line typescript/await-thenable -- it misses the symbol in JavaScript
+    await using _resource = { [Symbol.asyncDispose]: () => this.#sequence(disposal, frame) };
+    await this.#sequence(body, frame);
+  }
+
+  /** Makes other calls after the timeout of a scope than after any other error. */
+  async #catchTimeout({ body, onTimeout, onError }, frame) {
+    try {
+      await this.#sequence(body, frame);
+    } catch (error) {
+      await this.#sequence(error.name === "ScopeTimeoutError" ? onTimeout : onError, frame);
+    }
+  }
+
+  /** Throws the error that has failed a child, instead of the error that wraps it. */
+  async #throwCause({ body }, frame) {
+    try {
+      await this.#sequence(body, frame);
+    } catch (error) {
+      throw error.cause ?? error;
+    }
+  }
+
+  /** Waits for the start of a child, but not for its end. */
+  async #startChild({ body: [child] }, { ctx, path }) {
+    const { name, cancellation, parentClosePolicy } = child;
+    const options = { workflowId: `${path}/${name}`, cancellation, parentClosePolicy };
+    await ctx.startChild(...this.startOf(child), options);
+  }
+
+  /** Starts its blocks and waits for none of them, as `forEach(async …)` does. */
+  #unawaited({ body }, frame) {
+    for (const block of body) this.#noted(block, frame).catch(() => {});
+  }
+
   /** With `isLimitLow`, the input is too large only for the node that recorded the history. */
   async #continueTooLarge({ isLimitLow }, { ctx }) {
     return ctx.continueAsNew({ round: 2, text: isLimitLow ? LARGE.repeat(10) : TOO_LARGE });
@@ -458,7 +512,7 @@ export class Workflows {
 
   // ---- graphs
 
-  #graph({ name, concurrency, next, deadLetters }) {
+  #graph({ name, concurrency, next, deadLetters, executionsMax }) {
     const recover = { flow: async (ctx, state) => this.#note({ ctx }, JSON.stringify(state)) };
     const order = (all, more) => {
       this.notes.push(`update of ${more}`);
@@ -470,6 +524,7 @@ export class Workflows {
     const nodes = { ...Object.fromEntries(this.#nodes(next)), filler, recover };
     const reducers = { order, refused };
     const options = { name, version: 1, ...(deadLetters && { onNodeFailure: "deadLetter" }) };
+    if (executionsMax) options.executionsMax = executionsMax;
     return this.#raftwork.defineGraph({ ...options, concurrency, reducers, nodes });
   }
 
@@ -514,6 +569,7 @@ export class Workflows {
       nextNodes: nextNodes(node.next),
       data,
       ...(result === "large" && { update: { [name]: LARGE } }),
+      ...(result === "oneKey" && { update: { last: name, order: [name] } }),
       ...(result === "invalid" && { nextNodes: [{ nodeName: "unknown" }] }),
     });
     if (node.type === "flow") {

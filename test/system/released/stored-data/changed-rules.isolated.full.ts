@@ -19,7 +19,7 @@ vi.mock("../../../../src/model/base/replay-rules.ts", async (importOriginal) => 
 });
 
 /** By version of the rules. */
-const COMMITS = ["2742880", "eb20337d", "19fd193e", "89263839", "8cdeda75", "208ca5eb"];
+const COMMITS = ["2742880", "eb20337d", "19fd193e", "89263839", "8cdeda75", "208ca5eb", "856890fd"];
 
 /**
  * The rules that act in the replay of a workflow or a graph; docs/internals/releases.md lists the
@@ -58,6 +58,8 @@ const SEEDS: Partial<Record<keyof ReplayRules, readonly [number | null, number |
   dropsFailedUpdates: [6025, 6025],
   sharesVariableReads: [6001, 6001],
   bindsMethods: [6034, 6034],
+  countsOwnExecutions: [7001, 7001],
+  cancelsThroughDisposal: [7018, 7018],
 };
 
 const PROGRAMS = COMMITS.map((commit) =>

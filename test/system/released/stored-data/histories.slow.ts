@@ -12,9 +12,17 @@ import { programsOf, RECORDINGS, replayed, withoutCuts } from "../histories/corp
 const BATCH = 50;
 /** Outside the full suite, the histories of one program in so many are also cut off. */
 const CUT_EVERY = IS_FULL ? 1 : 25;
+/**
+ * The recordings of which only the full suite replays every program. Replay rules 6 treat these
+ * programs as rules 5 do, so the recordings of 208ca5eb take the same paths.
+ */
+const SAMPLED = new Set(range(7, 0).map((at) => `856890fd-${at * 1000 + 1}`));
+/** Outside the full suite, one program in so many of those is replayed. */
+const SAMPLE_EVERY = IS_FULL ? 1 : 5;
 
 describe.each(RECORDINGS)("%s", (recording) => {
-  const programs = programsOf(recording);
+  const every = SAMPLED.has(recording) ? SAMPLE_EVERY : 1;
+  const programs = programsOf(recording).filter(({ seed }) => seed % every === 0);
   const batches = range(Math.ceil(programs.length / BATCH), 0).map((at) => ({
     first: at * BATCH + 1,
     last: (at + 1) * BATCH,
