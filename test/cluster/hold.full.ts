@@ -8,12 +8,13 @@ import { defineQueue } from "../../src/api/workflows/queue.ts";
 import { RETENTION } from "../../src/model/base/limits.ts";
 import {
   COMMAND_LEVEL,
-  COMMAND_LEVELS,
-  FIELD_LEVELS,
+  previousLevel,
+  versionOf,
 } from "../../src/model/commands/command-levels.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
 import { NodeCluster } from "../support/nodes/cluster.ts";
 import { hold } from "../support/nodes/hold.ts";
+import { asRelease } from "../support/nodes/levels.ts";
 import { seeds } from "./support/seeds.ts";
 
 /** Longer than every timer, retry delay, timeout and retention of these tests. */
@@ -402,11 +403,11 @@ test("a node that was down during the release learns of it from a snapshot", asy
   await cluster.wait(client().runWorkflow(plain, undefined));
 });
 
-test("a node of a released version cannot join", async () => {
+test("a node of the previous release cannot join", async () => {
   await restored({ size: 1 });
-  const commandLevels = { known: 3, byNumber: COMMAND_LEVELS, byField: FIELD_LEVELS };
+  const commandLevels = asRelease(previousLevel(COMMAND_LEVEL));
   await expect(cluster.wait(cluster.start("n2", { ...JOINING, commandLevels }))).rejects.toThrow(
-    `the cluster uses level ${COMMAND_LEVEL}; install a newer version`,
+    `but the cluster needs ${versionOf(COMMAND_LEVEL)}`,
   );
 });
 

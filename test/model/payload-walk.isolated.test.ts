@@ -6,16 +6,11 @@ import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
 import { SuperJSON } from "superjson";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import {
-  decodeLeniently,
-  encodeChecked,
-  encodePayload,
-} from "../../src/model/values/payload-codec.ts";
+import { decodeLeniently, encodeChecked } from "../../src/model/values/payload-codec.ts";
 import { exactCopy, NESTING_MAX, StoredForm } from "../../src/model/values/payload-copy.ts";
 import { writtenFast } from "../../src/model/values/payload-walk.ts";
 import { EncodedInstance, valueTypes } from "../../src/model/values/value-types.ts";
 import { cases } from "../support/suite.ts";
-import { decodedBy010 } from "./decoder-0.1.0.ts";
 
 const fastWalk = vi.hoisted(() => ({ isOn: true }));
 vi.mock(import("../../src/model/values/payload-walk.ts"), async (original) => {
@@ -296,18 +291,4 @@ test("dates of fake timers take the fast walk", () => {
   vi.useFakeTimers({ now: 5 });
   expectSameOutcome({ at: new Date() });
   expect(writtenFast({ at: new Date() }, LIMIT_BYTES)?.text).toContain("00:00:00.005Z");
-});
-
-test("an earlier release reads the same value, or refuses a rich one below a key of prototypes (SEED=50)", async () => {
-  const values = valuesOf(fc.constantFrom(1, undefined, new Date(0), LINK, PATTERN), ordinaryKey);
-  const property = fc.property(values, (value) => {
-    const payload = encodePayload(value, OPTIONS);
-    const [, paths = ""] = Buffer.from(payload).toString().split(',"meta":{"values":');
-    // That decoder has no registered types.
-    if (paths.includes('"instance"')) return;
-    if (KEYS.some((key) => paths.includes(key)))
-      expect(() => decodedBy010(payload)).toThrow("not allowed");
-    else expect(isDeepStrictEqual(decodedBy010(payload), decodeLeniently(payload, ""))).toBe(true);
-  });
-  await fc.assert(property, { seed: 50, numRuns: cases(500) });
 });

@@ -8,7 +8,6 @@ import { MalformedBytesError } from "../../src/errors/index.ts";
 import { errorOf, failureOf } from "../../src/model/failures/failure.ts";
 import { decodePayload, encodePayload } from "../../src/model/values/payload-codec.ts";
 import { valueTypes } from "../../src/model/values/value-types.ts";
-import { decodedBy010 } from "./decoder-0.1.0.ts";
 
 const at = new Date(0);
 const roundTrip = <T>(value: T): T =>
@@ -28,13 +27,10 @@ test.each(["__proto__", "constructor", "prototype"])("an error keeps its field %
   }
 });
 
-test("a thrown error has the same fields on the nodes of an earlier release", () => {
-  const kept = { status: 409, car: { prototype: true, at } };
-  const failure = failureOf(
-    Object.assign(new Error("x"), { all: new Set([{ prototype: at }]) }, kept),
-  );
-  expect(decodedBy010(failure.fields)).toEqual(kept);
-  expect(Object.entries(errorOf(failure))).toEqual(Object.entries(kept));
+test("a thrown error keeps fields that have a date below such a key", () => {
+  const fields = { all: new Set([{ prototype: at }]), status: 409, car: { prototype: true, at } };
+  const failure = failureOf(Object.assign(new Error("x"), fields));
+  expect(Object.entries(errorOf(failure))).toEqual(Object.entries(fields));
 });
 
 test("a registered class with such a field and a date comes back as that class", () => {

@@ -1,5 +1,5 @@
-// Data written by version 0.1.0 is decoded and re-encoded to the same bytes, so its nodes and newer
-// ones share one log and have equal states.
+// Data written by version 0.1.0 is decoded and re-encoded to the same bytes, so a node that
+// applies it again gets the state that it had.
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { decodeCommand, encodeCommand } from "../../src/model/commands/command.ts";

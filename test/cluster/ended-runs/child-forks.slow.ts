@@ -1,17 +1,11 @@
-// Goal: the choice for the steps after a failure reaches resumed children, and a preview promises
-// that only if every member can keep it. Method: three nodes on virtual time, with the command
-// level of this version or the one before.
+// Goal: the choice for the steps after a failure reaches resumed children, as the preview promises.
+// Method: three nodes on virtual time.
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/workflows/definition.ts";
 import { previewFork } from "../../../src/engine/forks/fork-calls.ts";
-import { LEVELS } from "../../../src/model/base/levels.ts";
-import { OWN_COMMAND_LEVELS } from "../../../src/model/commands/command-levels.ts";
 import { NodeCluster } from "../../support/nodes/cluster.ts";
 
-test.each([
-  { known: LEVELS.forkChecks, forChildren: "repeat", releases: 2 },
-  { known: LEVELS.forkChecks - 1, forChildren: undefined, releases: 1 },
-])("at level $known a grandchild gets the choice $forChildren", async (row) => {
+test("a grandchild gets the choice to repeat the steps after a failure", async () => {
   const seen = { uses: 0, releases: 0 };
   const use = (): void => {
     if (++seen.uses === 1) throw new Error("broken");
@@ -29,7 +23,6 @@ test.each([
     nodes: ["n1", "n2", "n3"],
     seed: 1,
     workflows: [leaf, middle, top],
-    commandLevels: { ...OWN_COMMAND_LEVELS, known: row.known },
   });
   await cluster.leadBy("n1");
   const run = await cluster.wait(cluster.node("n2").startWorkflow(top));
@@ -41,8 +34,8 @@ test.each([
   const failed = reader.findRun(run.workflowId);
   const parts = callContext.historyParts({ timeoutMs: 10_000, abortSignal: undefined });
   const preview = failed && (await cluster.wait(previewFork(failed, request, parts)));
-  expect(preview).toMatchObject({ forChildren: row.forChildren });
+  expect(preview).toMatchObject({ forChildren: "repeat" });
   await cluster.wait((await cluster.wait(run.fork(options))).waitForCompletion());
-  expect(seen).toEqual({ uses: 2, releases: row.releases });
+  expect(seen).toEqual({ uses: 2, releases: 2 });
   await cluster.close();
 });

@@ -1,10 +1,10 @@
 // Goal: "3 days" works in every run, except where an older version has refused it and the run went
-// on. Method: a node on virtual time with the command level of that version. A duration that is
+// on. Method: a node on virtual time with the replay rules of that version. A duration that is
 // still refused stands for the one that it refused.
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/workflows/definition.ts";
-import { OWN_COMMAND_LEVELS } from "../../../src/model/commands/command-levels.ts";
 import { NodeCluster } from "../../support/nodes/cluster.ts";
+import { withRules } from "../../support/nodes/levels.ts";
 
 const reminder = (duration) =>
   defineWorkflow({ name: "reminder", version: 1 }, async (ctx) => {
@@ -21,7 +21,7 @@ const reminder = (duration) =>
   });
 
 test("an older run keeps the path that it took after a refusal, and sleeps if it had not got there", async () => {
-  const commandLevels = { ...OWN_COMMAND_LEVELS, known: 4 };
+  const commandLevels = withRules(2);
   const cluster = await NodeCluster.open({
     nodes: ["n1"],
     seed: 1,

@@ -1,26 +1,21 @@
-// Goal: schedules renew themselves early once all members can, and at no cost to the retention of
-// other runs. Method: nodes on virtual time.
+// Goal: schedules renew themselves early, also those of earlier releases, and at no cost to the
+// retention of other runs. Method: nodes on virtual time.
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/workflows/definition.ts";
-import { OWN_COMMAND_LEVELS } from "../../../src/model/commands/command-levels.ts";
-import { openCluster, pause } from "../support/open.ts";
+import { withRules } from "../../support/nodes/levels.ts";
+import { NODES, openCluster, pause } from "../support/open.ts";
 
 const OPTIONS = { scheduleId: "s", every: "1s" } as const;
 
-test("a schedule of an earlier release renews itself when the last member is upgraded", async () => {
+test("a schedule of an earlier release renews itself from its next plan on", async () => {
   const job = defineWorkflow({ name: "job", version: 1 }, async () => {});
-  const commandLevels = { ...OWN_COMMAND_LEVELS, known: 6 };
-  const at = await openCluster({ seed: 1, workflows: [job], commandLevels });
+  const at = await openCluster({ seed: 1, workflows: [job], commandLevels: withRules(4) });
   await at.wait(at.node("n1").schedule(job, OPTIONS));
-  const runNumbers = [];
-  for (const nodeId of ["n1", "n2", "n3"]) {
-    await at.stop(nodeId);
-    await at.wait(at.start(nodeId, { commandLevels: OWN_COMMAND_LEVELS }));
-    await at.leadBy("n1");
-    await at.wait(pause(nodeId === "n2" ? 10_000 : 3000));
-    runNumbers.push((await at.wait(at.node("n1").getRun("schedule:s").describe())).runNumber);
-  }
-  expect(runNumbers).toEqual([1, 1, 2]);
+  for (const nodeId of NODES) await at.stop(nodeId);
+  await at.wait(Promise.all(NODES.map((nodeId) => at.start(nodeId, {}))));
+  await at.wait(pause(15_000));
+  const first = at.node("n1").getRun("schedule:s", { runNumber: 1 });
+  expect((await at.wait(first.describe())).status).toBe("continuedAsNew");
   await at.converge();
 });
 

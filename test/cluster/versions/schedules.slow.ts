@@ -1,14 +1,13 @@
-// Goal: a schedule is switched to rules 2 when the last member knows them, with what it was waiting
-// for, and keeps time on busy nodes. Method: three nodes on virtual time, of which some publish
-// command level 2.
-import { describe, expect, test } from "vitest";
+// Goal: a schedule of an earlier release is switched to the newest rules, with what it was waiting
+// for, and a schedule keeps time on busy nodes. Method: nodes on virtual time, which pretend to be
+// of that release until all are restarted.
+import { describe, expect, test, vi } from "vitest";
 import { defineWorkflow } from "../../../src/api/workflows/definition.ts";
-import { OWN_COMMAND_LEVELS } from "../../../src/model/commands/command-levels.ts";
+import { ScheduleUpgrades } from "../../../src/stored/schedule-upgrades.ts";
 import { NodeCluster } from "../../support/nodes/cluster.ts";
+import { withRules } from "../../support/nodes/levels.ts";
 import { NODES, openCluster } from "../support/open.ts";
 import { seeds } from "../support/seeds.ts";
-
-const OLD = { ...OWN_COMMAND_LEVELS, known: 2 };
 
 const waits = defineWorkflow({ name: "waits", version: 1 }, async (ctx) => {
   await ctx.waitForSignal("done");
@@ -25,31 +24,30 @@ function sleep(at: NodeCluster, ms: number): Promise<void> {
   return at.wait(new Promise<void>((resolve) => at.scheduler.setTimeout(resolve, ms)));
 }
 
-async function upgrade(at: NodeCluster, nodeId: string): Promise<void> {
-  await at.stop(nodeId);
-  await at.wait(at.start(nodeId, { workflows, commandLevels: OWN_COMMAND_LEVELS }));
+/** Stops these nodes, and starts them with this version. */
+async function restart(at: NodeCluster, nodeIds: readonly string[]): Promise<void> {
+  for (const nodeId of nodeIds) await at.stop(nodeId);
+  await at.wait(Promise.all(nodeIds.map((nodeId) => at.start(nodeId, { workflows }))));
   await at.converge();
 }
 
 describe.each(seeds(1))("schedules (SEED=%d)", (seed) => {
-  test("the switch waits for the last member, and keeps the open run and the waiting times", async () => {
-    const at = await openCluster({ seed, workflows, commandLevels: OLD });
+  test("the switch keeps the open run and the waiting times", async () => {
+    // That release had no signal that switches a schedule.
+    using switches = vi.spyOn(ScheduleUpgrades.prototype, "runStarted").mockReturnValue();
+    const at = await openCluster({ seed, workflows, commandLevels: withRules(1) });
     const options = { scheduleId: "s", every: "1s", overlap: "bufferAll" } as const;
     await at.wait(at.node("n1").schedule(waits, options));
-    for (const nodeId of ["n1", "n2"]) await upgrade(at, nodeId);
     await sleep(at, 4000);
+    const old = await at.wait(at.node("n1").getRun("schedule:s").describe());
+    expect(old.attributes).toEqual({});
+    const before = await at.wait(at.node("n1").getSchedule("s").describe());
+
+    switches.mockRestore();
+    await restart(at, NODES);
+    await sleep(at, 3000);
     const schedule = at.node("n1").getSchedule("s");
     const own = at.node("n1").getRun("schedule:s");
-    expect((await at.wait(own.describe())).attributes).toEqual({});
-    await expect(at.wait(schedule.backfill({ from: 0, to: 0, rerun: true }))).rejects.toMatchObject(
-      {
-        code: "ERR_UPGRADE_IN_PROGRESS",
-      },
-    );
-    const before = await at.wait(schedule.describe());
-
-    await upgrade(at, "n3");
-    await sleep(at, 3000);
     expect((await at.wait(own.describe())).attributes).toEqual({ "raftwork:rules": 3 });
     await at.wait(schedule.update({ every: "1h" }));
     const [open] = before.recentRuns;
@@ -66,7 +64,7 @@ describe.each(seeds(1))("schedules (SEED=%d)", (seed) => {
 
     // A new leader sends no second signal.
     const { historyLength } = await at.wait(own.describe());
-    for (const nodeId of NODES) await upgrade(at, nodeId);
+    for (const nodeId of NODES) await restart(at, [nodeId]);
     const after = await at.wait(at.node("n1").getRun("schedule:s").describe());
     expect(after.historyLength).toBe(historyLength);
   });

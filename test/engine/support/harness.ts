@@ -18,6 +18,7 @@ import { type GroupListener, WorkflowGroup } from "../../../src/engine/group.ts"
 import { RuntimeClosedError } from "../../../src/errors/index.ts";
 import { HISTORY_LIMITS, RETENTION } from "../../../src/model/base/limits.ts";
 import { type Command, decodeCommand } from "../../../src/model/commands/command.ts";
+import type { CommandLevels } from "../../../src/model/commands/command-levels.ts";
 import { encodePayload } from "../../../src/model/values/payload-codec.ts";
 import { decodeBatch } from "../../../src/model/wire/batch.ts";
 import { type Logger, silentLogger } from "../../../src/util/base/logger.ts";
@@ -47,6 +48,8 @@ export interface HarnessOptions {
   readonly guard?: RunGuard;
   /** Link to leaders on other nodes. @defaultValue there are none */
   readonly link?: LeaderLink;
+  /** The command levels of a node that simulates another version. */
+  readonly commandLevels?: CommandLevels;
 }
 
 /** All commands of a node's log, in order. */
@@ -156,6 +159,7 @@ export class Harness {
       listener,
       inFlightBytesMax: 1_000_000,
       link: options.link,
+      commandLevels: options.commandLevels,
       onFatal: (error) => fatal.push(error),
     });
     // Entries reported before the restart are delivered through the stream.

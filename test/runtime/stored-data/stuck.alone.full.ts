@@ -411,7 +411,6 @@ describe("unwritable guard files do not stop the node", () => {
 });
 
 describe("the crash-loop guard", () => {
-  const MINUTE = 60_000;
   const run = { workflowId: 'a "quoted" id', runNumber: 3 };
 
   test.each([

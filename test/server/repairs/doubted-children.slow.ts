@@ -6,9 +6,8 @@ import { connect } from "raftwork/client";
 import type { BulkAnswer, CausesAnswer, RunAnswer } from "raftwork/server";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
-import { LEVELS } from "../../../src/model/base/levels.ts";
-import { OWN_COMMAND_LEVELS } from "../../../src/model/commands/command-levels.ts";
 import { openWithLeader } from "../../cluster/support/open.ts";
+import { withRules } from "../../support/nodes/levels.ts";
 import { CHOICES, deadIds, Shop } from "../support/doubted-children.ts";
 import { openServed, type Served } from "../support/served.ts";
 
@@ -144,7 +143,7 @@ test("a choice that arrives after another one has settled the question restarts 
 
 test("a run of older replay rules refuses a choice", async () => {
   const shop = new Shop();
-  const commandLevels = { ...OWN_COMMAND_LEVELS, known: LEVELS.rules3 };
+  const commandLevels = withRules(3);
   const at = await openWithLeader({ seed: 1, workflows: shop.workflows, commandLevels });
   const node = at.node("n1");
   const run = await at.wait(node.startWorkflow(shop.graph, input, { workflowId: "a" }));

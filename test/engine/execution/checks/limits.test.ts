@@ -5,10 +5,10 @@ import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../../src/api/workflows/definition.ts";
 import { isPatchKey } from "../../../../src/engine/execution/code-changes/patches.ts";
 import { defineGraph, PayloadTooLargeError } from "../../../../src/index.ts";
-import { LEVELS } from "../../../../src/model/base/levels.ts";
 import { recordHistory, replayHistory, TestRuntime } from "../../../../src/testing/index.ts";
 import { silentLogger } from "../../../../src/util/base/logger.ts";
 import { FakeDisk } from "../../../support/nodes/fake-log.ts";
+import { withRules } from "../../../support/nodes/levels.ts";
 import { commandsOf, Harness, type HarnessOptions } from "../../support/harness.ts";
 
 const grow = defineWorkflow({ name: "grow", version: 1 }, async (ctx) => {
@@ -178,9 +178,8 @@ describe("an input of continueAsNew", () => {
     expect(await resultOn(await reopen(before, LOW))).toBe(`refused at ${LOW}`);
   });
 
-  test("has no record under replay rules 3, which older nodes could not read", async () => {
-    const node = await open(LOW);
-    node.group.knownToAll(LEVELS.rules3);
+  test("has no record under replay rules 3", async () => {
+    const node = await open(LOW, { commandLevels: withRules(3) });
     await pass(node);
     expect(await resultOn(await reopen(node, LOW))).toBe(`refused at ${LOW}`);
     expect(commandsOf(node).filter((one) => "key" in one && isPatchKey(one.key))).toEqual([]);

@@ -4,8 +4,9 @@
  * follower gets the entries of a leader, which may have other code.
  */
 import { describe, expect, test } from "vitest";
-import { LEVELS } from "../../../../src/model/base/levels.ts";
+import { REPLAY_RULES } from "../../../../src/model/base/replay-rules.ts";
 import { recordHistory, replayHistory } from "../../../../src/testing/index.ts";
+import { withRules } from "../../../support/nodes/levels.ts";
 import { VirtualScheduler } from "../../../support/virtual-scheduler.ts";
 import { type Context, workflowOf } from "../../../support/workflows.ts";
 import {
@@ -21,15 +22,11 @@ type Options = Partial<HarnessOptions>;
 
 const HOUR = 3_600_000;
 const DAYS = 48 * HOUR;
-const RULES = [LEVELS.first, LEVELS.rules1, LEVELS.rules2, LEVELS.rules3].map((level, rules) => ({
-  level,
-  rules,
-}));
 
-/** Starts the run "r" on a leader whose cluster has this command level. */
-async function started(body: Body, level: number, options: Options = {}): Promise<Harness> {
-  const node = await Harness.open({ ...options, workflows: [workflowOf(body)] });
-  node.group.knownToAll(level);
+/** Starts the run "r" with these replay rules. */
+async function started(body: Body, rules: number, options: Options = {}): Promise<Harness> {
+  const commandLevels = withRules(rules);
+  const node = await Harness.open({ ...options, workflows: [workflowOf(body)], commandLevels });
   await node.start(workflowOf(body), undefined, { workflowId: "r" });
   await node.advance(10);
   return node;
@@ -114,7 +111,7 @@ function parcels(form: Form, asks = (item: string): boolean => item === "abroad"
   };
 }
 
-describe.each(RULES)("under rules %#", ({ level, rules }) => {
+describe.each([0, 1, 2, 3, REPLAY_RULES])("under rules %d", (rules) => {
   describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     const options = { settings: { replay } };
     const shipping =
@@ -134,7 +131,7 @@ describe.each(RULES)("under rules %#", ({ level, rules }) => {
       { place: "asleep right after it", hours: 1.5, expected: false },
       { place: "past it", hours: 2.5, expected: false },
     ])("a run that is $place gets $expected", async ({ hours, expected }) => {
-      const old = await started(shipping(false), level, options);
+      const old = await started(shipping(false), rules, options);
       await old.advance(hours * HOUR);
       const node = await deployed(old, shipping(true), options);
       expect(await resultOn(node)).toEqual([expected, expected]);
@@ -146,7 +143,7 @@ describe.each(RULES)("under rules %#", ({ level, rules }) => {
     });
 
     test("a marker for one of two parallel calls leaves each its result", async () => {
-      const old = await started(parcels("none"), level, options);
+      const old = await started(parcels("none"), rules, options);
       const node = await deployed(old, parcels("sync"), options);
       expect(await resultOn(node)).toEqual(["abroad", "home"]);
     });
@@ -165,7 +162,7 @@ describe.each(RULES)("under rules %#", ({ level, rules }) => {
             if (!(isNew && saga.isPatched("abroad"))) throw new Error("not abroad");
             await saga.step("ship", () => void calls.push("ship"));
           });
-      const node = await deployed(await started(order(false), level), order(true), options);
+      const node = await deployed(await started(order(false), rules), order(true), options);
       await expect(resultOn(node)).rejects.toMatchObject({ cause: { message: "not abroad" } });
       expect(calls).toEqual(["charge", "refund", "refund"]);
     });
@@ -173,7 +170,7 @@ describe.each(RULES)("under rules %#", ({ level, rules }) => {
 
   test("no step starts before the record, and the next leader answers again if it is lost", async () => {
     const calls: string[] = [];
-    const old = await started(flow(true, calls), level);
+    const old = await started(flow(true, calls), rules);
     await signalThenStall(old, "go");
     expect([calls, old.log.proposed.length]).toEqual([[], 1]);
     const node = await deployed(old, flow(true, calls));
@@ -183,7 +180,7 @@ describe.each(RULES)("under rules %#", ({ level, rules }) => {
   });
 
   test("a deposed leader forgets its answer, and follows one with the old code", async () => {
-    const first = await started(flow(true), level);
+    const first = await started(flow(true), rules);
     await signalThenStall(first, "go");
     first.log.depose();
     const second = await followerOf(first, flow(false));
@@ -196,7 +193,7 @@ describe.each(RULES)("under rules %#", ({ level, rules }) => {
 
   test("a follower shows nothing of its guess until the record confirms it", async () => {
     let calls = 0;
-    const leader = await started(flow(true), level);
+    const leader = await started(flow(true), rules);
     await signalThenStall(leader, "go");
     const follower = await followerOf(leader, (ctx) => {
       calls += 1;
@@ -216,7 +213,7 @@ describe.each(RULES)("under rules %#", ({ level, rules }) => {
   });
 
   test("a follower takes the new branch when a signal overtakes the record", async () => {
-    const leader = await started(flow(true), level);
+    const leader = await started(flow(true), rules);
     await signalThenStall(leader, "go");
     const follower = await followerOf(leader, flow(true));
     await signalThenStall(leader, "other");
@@ -228,7 +225,7 @@ describe.each(RULES)("under rules %#", ({ level, rules }) => {
   });
 
   test("a follower that guessed wrong replays, and keeps the old branch as the leader", async () => {
-    const leader = await started(flow(false), level);
+    const leader = await started(flow(false), rules);
     await leader.wait(runOn(leader).signal("go"));
     const follower = await followerOf(leader, flow(true));
     await leader.wait(runOn(leader).signal("other"));
@@ -244,7 +241,7 @@ describe.each(RULES)("under rules %#", ({ level, rules }) => {
       (isNew: boolean): Body =>
       (ctx) =>
         ctx.waitForSignal("go").then(() => isNew && ctx.isPatched("change"));
-    const leader = await started(ends(false), level);
+    const leader = await started(ends(false), rules);
     await signalThenStall(leader, "go");
     const follower = await followerOf(leader, ends(true));
     leader.log.commit();
@@ -266,7 +263,7 @@ describe.each(RULES)("under rules %#", ({ level, rules }) => {
         return isPatched;
       };
     const housekeeping = new VirtualScheduler();
-    const leader = await started(code(false), level);
+    const leader = await started(code(false), rules);
     const follower = await followerOf(leader, code(true), { housekeeping });
     if (one.isEvicted) await housekeeping.run({ untilMs: HOUR });
     expect(follower.group.cachedRunCount).toBe(one.isEvicted ? 0 : 1);
@@ -283,7 +280,7 @@ describe.each(RULES)("under rules %#", ({ level, rules }) => {
         Promise.all([approves(ctx) && ctx.waitForSignal("approved"), ctx.sleep("1h")]);
     const first = await started(
       code((ctx) => ctx.isPatched("four-eyes")),
-      level,
+      rules,
     );
     const old = await deployed(
       first,
@@ -310,7 +307,7 @@ describe.each(RULES)("under rules %#", ({ level, rules }) => {
     "a marker's form changes from $before to $after: reported $isReported",
     async (one) => {
       const lines: LogLine[] = [];
-      const old = await started(parcels(one.before), level);
+      const old = await started(parcels(one.before), rules);
       const history = await old.wait(recordHistory(runOn(old).history()));
       const { mismatches } = await replayHistory(workflowOf(parcels(one.after)), history);
       expect(mismatches.map(({ key }) => key)).toEqual(one.isReported ? ["patch:customs"] : []);
@@ -332,7 +329,7 @@ test.each([
   "a change from %s to %s is not reported if every item has the marker",
   async (...forms) => {
     const [before, after] = forms.map((form) => parcels(form, () => true)) as [Body, Body];
-    const node = await started(before, LEVELS.rules3);
+    const node = await started(before, 3);
     const history = await node.wait(recordHistory(runOn(node).history()));
     expect((await replayHistory(workflowOf(after), history)).mismatches).toEqual([]);
   },
@@ -350,7 +347,7 @@ test.each(["scope", "map"] as const)("two calls of ctx.%s that swap are reported
           await ctx.sleep("1d");
         }),
       );
-  const node = await started(code(false), LEVELS.rules3);
+  const node = await started(code(false), 3);
   const history = await node.wait(recordHistory(runOn(node).history()));
   const { mismatches } = await replayHistory(workflowOf(code(true)), history);
   expect(mismatches[0]?.difference).toContain("scope:s");
@@ -363,7 +360,7 @@ test("a saga that has begun no compensation takes the marker after a crash", asy
       await saga.waitForSignal("go");
       return saga.isPatched("abroad");
     });
-  const old = await started(order, LEVELS.rules3);
+  const old = await started(order, 3);
   await signalThenStall(old, "go");
   expect(await resultOn(await deployed(old, order))).toBe(true);
 });
@@ -377,7 +374,7 @@ test("an asynchronous marker is false while an old compensation is in flight", a
         await saga.step("charge", () => {}, { compensate });
         if (!(isNew && (await saga.patched("abroad")))) throw new Error("not abroad");
       });
-  const node = await deployed(await started(order(false), LEVELS.rules3), order(true));
+  const node = await deployed(await started(order(false), 3), order(true));
   await expect(resultOn(node)).rejects.toMatchObject({ cause: { message: "not abroad" } });
 });
 
@@ -390,12 +387,12 @@ test("an asynchronous marker can be added beside one that has a record", async (
       await ctx.sleep("1h");
       return answers;
     };
-  const node = await deployed(await started(code(["b"]), LEVELS.rules3), code(["a", "b"]));
+  const node = await deployed(await started(code(["b"]), 3), code(["a", "b"]));
   expect(await resultOn(node)).toEqual([false, true]);
 });
 
 test("one marker in both forms at once blocks the run", async () => {
   const both: Body = (ctx) => Promise.all([ctx.patched("a"), Promise.resolve(ctx.isPatched("a"))]);
-  const node = await started(both, LEVELS.rules3);
+  const node = await started(both, 3);
   expect(node.blocked).toMatchObject([{ code: "ERR_CONTEXT_MISUSE" }]);
 });

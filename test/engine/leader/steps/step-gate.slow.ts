@@ -189,20 +189,18 @@ test("long steps that were in flight at several crashes do not wait for each oth
 const MINUTE = 60_000;
 
 test.each([
-  { maximumAttempts: Infinity, minutes: 6, level: 7, crashes: 30 },
-  { maximumAttempts: Infinity, minutes: 4, level: 7, crashes: 10 },
-  { maximumAttempts: Infinity, minutes: 6, level: 6, crashes: 10 },
-  { maximumAttempts: 10, minutes: 6, level: 7, crashes: 19 },
-  { maximumAttempts: 1, minutes: 6, level: 7, crashes: 10 },
+  { maximumAttempts: Infinity, minutes: 6, crashes: 30 },
+  { maximumAttempts: Infinity, minutes: 4, crashes: 10 },
+  { maximumAttempts: 10, minutes: 6, crashes: 19 },
+  { maximumAttempts: 1, minutes: 6, crashes: 10 },
 ])(
-  "a step with $maximumAttempts attempts sees $crashes of 30 crashes $minutes minutes apart, at level $level",
-  async ({ maximumAttempts, minutes, level, crashes }) => {
+  "a step with $maximumAttempts attempts sees $crashes of 30 crashes $minutes minutes apart",
+  async ({ maximumAttempts, minutes, crashes }) => {
     const bench = await new Bench().open();
     bench.options = { retry: { maximumAttempts } };
     await bench.start("a");
     let seen = 0;
     for (; seen < 30 && bench.node.group.activeRuns > 0; seen += 1) {
-      bench.node.group.knownToAll(level);
       await bench.node.advance(minutes * MINUTE);
       await bench.crash();
     }

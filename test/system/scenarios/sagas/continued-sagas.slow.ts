@@ -4,8 +4,8 @@
  */
 import { defineWorkflow } from "raftwork";
 import { expect, test as plainTest } from "vitest";
-import { OWN_COMMAND_LEVELS } from "../../../../src/model/commands/command-levels.ts";
 import { NodeCluster } from "../../../support/nodes/cluster.ts";
+import { withRules } from "../../../support/nodes/levels.ts";
 import { describeModes, MODES, openIn, withArchive } from "../support/modes.ts";
 
 function booking({ refundFails = false } = {}) {
@@ -47,7 +47,7 @@ plainTest(
   "a run of an earlier release that leaves a saga open owes its compensations",
   async () => {
     const { trip, effects } = booking();
-    const commandLevels = { ...OWN_COMMAND_LEVELS, known: 5 };
+    const commandLevels = withRules(3);
     const cluster = await NodeCluster.open({
       nodes: ["n1"],
       seed: 1,

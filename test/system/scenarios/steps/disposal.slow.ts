@@ -5,9 +5,8 @@
 import { defineWorkflow, NonRetryableError, type WorkflowContext } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test as plainTest } from "vitest";
-import { LEVELS } from "../../../../src/model/base/levels.ts";
-import { OWN_COMMAND_LEVELS } from "../../../../src/model/commands/command-levels.ts";
 import { openWithLeader } from "../../../cluster/support/open.ts";
+import { withRules } from "../../../support/nodes/levels.ts";
 import { errorOf } from "../../../support/promises.ts";
 import { describeModes, MODES, openIn } from "../support/modes.ts";
 
@@ -95,7 +94,7 @@ plainTest(
   "a run of 0.6.0 fails if its disposals are cancelled, as on the nodes of that release",
   async () => {
     const job = defineWorkflow({ name: "job", version: 1 }, sleepWithLocks);
-    const commandLevels = { ...OWN_COMMAND_LEVELS, known: LEVELS.rules5 };
+    const commandLevels = withRules(5);
     const cluster = await openWithLeader({ seed: 1, workflows: [job], commandLevels });
     const run = await cluster.wait(cluster.node("n1").startWorkflow(job));
     await cluster.advance(1000);

@@ -12,9 +12,6 @@ import {
 } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test as plainTest } from "vitest";
-import { LEVELS } from "../../../../src/model/base/levels.ts";
-import { OWN_COMMAND_LEVELS } from "../../../../src/model/commands/command-levels.ts";
-import { openWithLeader, pause } from "../../../cluster/support/open.ts";
 import { type LogLine, recordingLogger } from "../../../support/recording-logger.ts";
 import type { Context } from "../../../support/workflows.ts";
 import { CALL_MODES, describeModes, openIn } from "../support/modes.ts";
@@ -244,20 +241,3 @@ plainTest("the option is refused for a graph node, which has dead letters", () =
     /whenUnstorable.*deadLetter/,
   );
 });
-
-plainTest(
-  "while a member has the previous level, the step parks without the new field",
-  async () => {
-    const workflow = parking((ctx) => ctx.step("pay", pay));
-    const commandLevels = { ...OWN_COMMAND_LEVELS, known: LEVELS.parkedEffects - 1 };
-    const at = await openWithLeader({ seed: 1, workflows: [workflow], commandLevels });
-    const run = await at.wait(at.node("n1").startWorkflow(workflow));
-    await at.wait(pause(1000));
-    const { pendingOperations, rootCause } = await at.wait(run.describe());
-    expect(pendingOperations[0]?.parked).toMatchObject({ isOutcomeUnknown: true });
-    expect(pendingOperations[0]?.parked).not.toHaveProperty("hasEffect");
-    expect(rootCause).toContain("a retry repeats its effect");
-    await at.wait(run.completeStep("pay", "receipt"));
-    expect(await at.wait(run.waitForCompletion())).toBe("receipt");
-  },
-);
