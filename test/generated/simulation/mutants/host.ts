@@ -72,7 +72,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     "a leader drives before it has applied what earlier leaders have committed",
     {
       file: "src/engine/apply/apply-loop.ts",
-      original: `    if (this.#appliedIndex < this.#firstIndex) return;
+      original: `    if (this.#appliedIndex < (this.#firstIndex ?? 0)) return;
 `,
       replacement: "",
     },
@@ -101,8 +101,8 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     "a signal is accepted between the return of a function and the end of its run",
     {
       file: "src/engine/leader/runs/run-ends.ts",
-      original: "const allSeen = ending.allSeen === true && knowsAllSeen;",
-      replacement: "const allSeen = ending.allSeen === true && this.#owner.knownLevel < 0;",
+      original: "const allSeen = ending.allSeen === true;",
+      replacement: "const allSeen = false;",
     },
   ),
   hostPatch("host: queue popped twice", "a head takes the one behind it along", {

@@ -64,12 +64,6 @@ export const INBOX_MUTANTS: readonly Mutant[] = [
     replacement: "= takenAt ?? this.takenAt",
     test: named("if the delete hangs for longer than request ids live, and the leader dies"),
   }),
-  mutant("inbox: old members ignored", "an old leader would let request ids expire", {
-    file: DRAIN,
-    original: "< LEVELS.inbox",
-    replacement: "< 0",
-    test: named("while a member is of an older release"),
-  }),
   mutant("inbox: call follows the leader", "a resumed node forwards an old batch", {
     file: "src/engine/calls/proposed-call.ts",
     original: "(this.#term ?? term) !== term",

@@ -22,8 +22,8 @@ export const PROGRAM_MUTANTS: readonly Mutant[] = [
   }),
   mutant("programs: early update not validated", "an update to a waiting run overdraws", {
     file: "src/engine/execution/context/updates.ts",
-    original: '!isCalled && rules.validatesEarlyUpdates ? "early" : validate !== undefined',
-    replacement: "validate !== undefined",
+    original: '!isExclusive : "early";',
+    replacement: "!isExclusive : false;",
   }),
   mutant("programs: marker answered late", "events overtake a marker in a run's past", {
     file: "src/engine/execution/code-changes/patches.ts",

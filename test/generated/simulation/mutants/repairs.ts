@@ -27,7 +27,7 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   }),
   mutant("cut sagas: a charge starts before the row", "a parent fails, and the charge is lost", {
     file: PARKING,
-    original: " || missingSagaKey(task, work, owner) !== undefined;",
+    original: " || missingSagaKey(task, work) !== undefined;",
     replacement: ";",
     test: cut("a charge that starts as its parent fails is reported ($undo)"),
   }),
@@ -42,8 +42,8 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   }),
   mutant("cut sagas: a refused result is not listed", "a charge is neither refunded nor reported", {
     file: PARKING,
-    original: "LEVELS.leftSagas) return true;",
-    replacement: "LEVELS.leftSagas) return undefined;",
+    original: "isRefusedResult(work, failure)) return true;",
+    replacement: "isRefusedResult(work, failure)) return undefined;",
     test: cut("a charge whose result cannot be stored is listed ($code)"),
   }),
   mutant("parking: shouldRetry not asked", "a declined card waits for an operator", {
