@@ -15,23 +15,18 @@ import { execFileSync, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
-import { gzipSync } from "node:zlib";
 import { Pool } from "pg";
 import { databaseScenario } from "../scenario/database.mjs";
 import { RELEASES } from "../scenario/index.mjs";
-import { applyEntry } from "./apply-entry.mjs";
+import { openRelease } from "../support/recording.mjs";
 
 const [, script, commit, url, phase, scratch] = process.argv;
 const releases = RELEASES.slice(RELEASES.indexOf("208ca5eb"));
 if (!releases.includes(commit) || url === undefined)
   throw new Error(`expected one of ${releases.join(", ")}, and the URL of an empty database`);
-const builder = fileURLToPath(new URL("../../../../scripts/released.mjs", import.meta.url));
-const directory = execFileSync(process.execPath, [builder, commit], { encoding: "utf8" }).trim();
-const [raftwork, postgres, testing, { Machine }] = await Promise.all(
-  ["index", "postgres", "testing", "internals"].map(
-    (name) => import(pathToFileURL(join(directory, `lib/${name}.js`)).href),
-  ),
+const release = await openRelease(commit);
+const [raftwork, postgres, testing] = await Promise.all(
+  ["index.js", "postgres.js", "testing.js"].map((name) => release.load(name)),
 );
 const build = { raftwork, postgres, testing };
 
@@ -49,8 +44,10 @@ async function record() {
   const before = runPhase("start");
   await databaseScenario(commit, build, pool).insert();
   await pool.end();
-  const statements = dump();
-  save(statements, before, runPhase("resume"));
+  release.save("database.json.gz", dump());
+  const after = runPhase("resume");
+  release.save("database-expected.json", { executedBeforeKill: before.executed, ...after.report });
+  release.saveLog("database-log.json.gz", [...before.log, ...after.log]);
   fs.rmSync(reports, { recursive: true });
 }
 
@@ -64,42 +61,8 @@ function dump() {
   return text.replaceAll(/^(--|SET |\\).*\n/gm, "");
 }
 
-function save(statements, before, after) {
-  const target = fileURLToPath(new URL(`../recorded/${commit}`, import.meta.url));
-  const pack = (name, value) =>
-    fs.writeFileSync(join(target, name), gzipSync(JSON.stringify(value)));
-  fs.mkdirSync(target, { recursive: true });
-  pack("database.json.gz", statements);
-  const expected = { executedBeforeKill: before.executed, ...after.report };
-  fs.writeFileSync(
-    join(target, "database-expected.json"),
-    `${JSON.stringify(expected, null, 2)}\n`,
-  );
-
-  // Entries that were applied again after the restart appear once.
-  const entries = new Map([...before.log, ...after.log]);
-  const rows = new Map();
-  const machine = new Machine({ group: 0, state: { get: (key) => rows.get(key) } });
-  pack(
-    "database-log.json.gz",
-    [...entries].map(([index, bytes]) => ({
-      index,
-      bytes,
-      ...applyEntry(machine, rows, { index, bytes }),
-    })),
-  );
-}
-
 async function runNode() {
-  // Stack traces would put the paths of this machine into the recording.
-  Error.stackTraceLimit = 0;
-  const log = [];
-  // oxlint-disable-next-line typescript/unbound-method -- it is called with its `this` below
-  const { apply } = Machine.prototype;
-  Machine.prototype.apply = function (entry) {
-    log.push([entry.index, Buffer.from(entry.bytes).toString("base64")]);
-    return apply.call(this, entry);
-  };
+  const log = release.watchLog();
   const pool = new Pool({ connectionString: url });
   const scenario = databaseScenario(commit, build, pool);
   const isFirst = phase === "start";

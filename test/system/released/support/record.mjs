@@ -9,27 +9,18 @@
  * - log.json.gz: each log entry of both processes, with the results and the changed rows that the
  *   release's state machine gave for it.
  */
-import { execFileSync, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { fileURLToPath, pathToFileURL } from "node:url";
-import { gzipSync } from "node:zlib";
-import { loadScenario, RELEASES } from "../scenario/index.mjs";
-import { applyEntry } from "../stored-data/apply-entry.mjs";
+import { loadScenario } from "../scenario/index.mjs";
+import { openRelease } from "./recording.mjs";
 
 const [, script, commit, phase, scratch] = process.argv;
-if (!RELEASES.includes(commit))
-  throw new Error(`expected one of ${RELEASES.join(", ")}, got ${commit}`);
-const builder = fileURLToPath(new URL("../../../../scripts/released.mjs", import.meta.url));
-const build = execFileSync(process.execPath, [builder, commit], { encoding: "utf8" }).trim();
-// Releases through eb20337d have their internals in dist/, with one module per source file.
-const hasDist = fs.existsSync(join(build, "dist"));
-const load = (inDist, inLib) =>
-  import(pathToFileURL(join(build, hasDist ? `dist/${inDist}` : `lib/${inLib}`)).href);
-const { Machine } = await load("machine/machine.js", "internals.js");
+const release = await openRelease(commit);
+const { build } = release;
 
 await (phase === undefined ? record() : runNode());
 
@@ -39,10 +30,6 @@ async function record() {
     spawnSync(process.execPath, [script, commit, name, directory], { stdio: "inherit" });
     return JSON.parse(fs.readFileSync(join(directory, `${name}.json`), "utf8"));
   };
-  const target = fileURLToPath(new URL(`../recorded/${commit}`, import.meta.url));
-  const pack = (name, value) =>
-    fs.writeFileSync(join(target, name), gzipSync(JSON.stringify(value)));
-  fs.mkdirSync(target, { recursive: true });
 
   const before = runPhase("start");
   const dataDir = join(directory, "data");
@@ -53,40 +40,19 @@ async function record() {
     // LevelDB's diagnostic log is not data.
     .filter((path) => !path.endsWith("LOG"))
     .map((path) => [relative(dataDir, path), fs.readFileSync(path, "base64")]);
-  pack("data.json.gz", Object.fromEntries(files));
+  release.save("data.json.gz", Object.fromEntries(files));
 
   const after = runPhase("resume");
-  const expected = { executedBeforeKill: before.executed, ...after.report };
-  fs.writeFileSync(join(target, "expected.json"), `${JSON.stringify(expected, null, 2)}\n`);
-
-  // Entries that were applied again after the restart appear once.
-  const entries = new Map([...before.log, ...after.log]);
-  const rows = new Map();
-  const machine = new Machine({ group: 0, state: { get: (key) => rows.get(key) } });
-  pack(
-    "log.json.gz",
-    [...entries].map(([index, bytes]) => ({
-      index,
-      bytes,
-      ...applyEntry(machine, rows, { index, bytes }),
-    })),
-  );
+  release.save("expected.json", { executedBeforeKill: before.executed, ...after.report });
+  release.saveLog("log.json.gz", [...before.log, ...after.log]);
   fs.rmSync(directory, { recursive: true });
 }
 
 async function runNode() {
-  // Stack traces would put the paths of this machine into the recording.
-  Error.stackTraceLimit = 0;
-  const log = [];
-  // oxlint-disable-next-line typescript/unbound-method -- it is called with its `this` below
-  const { apply } = Machine.prototype;
-  Machine.prototype.apply = function (entry) {
-    log.push([entry.index, Buffer.from(entry.bytes).toString("base64")]);
-    return apply.call(this, entry);
-  };
-  const raftwork = await load("index.js", "index.js");
-  const hasAgents = !hasDist || fs.existsSync(join(build, "dist/ai"));
-  const { durable } = hasAgents ? await load("ai/index.js", "ai.js") : {};
+  const log = release.watchLog();
+  const raftwork = await release.load("index.js");
+  const hasAgents = !release.hasDist || fs.existsSync(join(build, "dist/ai"));
+  const { durable } = hasAgents ? await release.load("ai.js", "ai/index.js") : {};
   const scenario = await loadScenario(commit, { raftwork, durable });
   const databases = watchDatabases();
   const runtime = await raftwork.WorkflowRuntime.open({
