@@ -46,7 +46,14 @@ describe("step messages", () => {
   });
 
   test.each([null, 4])("a response with a bound of %s survives the round trip", (concurrency) => {
-    const sent = { quote: payload, life: runId, labels: ["gpu"], concurrency, isDraining: true };
+    const sent = {
+      quote: payload,
+      life: runId,
+      labels: ["gpu"],
+      concurrency,
+      isDraining: true,
+      payloadBytesMax: 1024,
+    };
     expect(decodeAssignmentsAnswer(encodeAssignmentsAnswer(sent))).toEqual(sent);
   });
 
