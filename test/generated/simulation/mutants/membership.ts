@@ -71,4 +71,13 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     original: `if (this.#applyingPaused || this.unstable.snapshot !== null) return false;`,
     replacement: `if (this.#applyingPaused) return false;`,
   }),
+  mutant("works beside a member that is too old", "the leader does not wait for its upgrade", {
+    file: "src/engine/apply/apply-loop.ts",
+    original: "if (this.#proposals.hasTooOldMember) return;",
+    replacement: "",
+    test: {
+      file: "test/cluster/versions/too-old-members",
+      name: "nothing happens while an old member $member, until it is $remedy",
+    },
+  }),
 ];
