@@ -8,12 +8,12 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { temporaryDirectory } from "../../../support/processes/directories.ts";
 import { openNetwork, type TestNetwork } from "../../../support/processes/namespaces.ts";
 import { HANG_MS } from "../../../support/waiting.ts";
-import { buildRelease } from "../../released/support/releases.ts";
+import { buildRelease, RELEASES } from "../../released/support/releases.ts";
 import { built, type Installed, StartedNodes } from "../support/started-node.ts";
 
 const NODES = ["amber", "birch", "cedar"];
-/** What each version logs while it has no cluster. */
-const WAITING = { released: "waits for its cluster", current: "waiting to join or bootstrap" };
+/** What a node logs while it has no cluster. */
+const WAITING = "waiting to join or bootstrap";
 
 /** Null on a machine that cannot make network namespaces. */
 let network: TestNetwork | null;
@@ -59,7 +59,7 @@ async function raftwork(at: number, ...words: string[]): Promise<string> {
 }
 
 async function released(): Promise<Installed> {
-  const [release, project] = [await buildRelease("39a055e"), temporaryDirectory()];
+  const [release, project] = [await buildRelease(RELEASES.at(-1)), temporaryDirectory()];
   await mkdir(join(project, "node_modules"));
   await symlink(release, join(project, "node_modules/raftwork"));
   await copyFile(built.module, join(project, "workflows.mjs"));
@@ -76,7 +76,7 @@ test.each([
   if (network === null) return;
   const versions = { released: await released(), current: built };
   const early = [start(order[0], versions[first]), start(order[1], versions[first])];
-  await nodes.says("birch", WAITING[first]);
+  await nodes.says("birch", WAITING);
   const voters = await Promise.all([...early, start(order[2], versions[last])]);
   expect(voters).toEqual(NODES.map(() => NODES.join()));
 });
@@ -97,7 +97,7 @@ test("a member whose interface gets another address is reached there", async () 
 test("a node that gets another address while it waits for its cluster is found there", async () => {
   if (network === null) return;
   const waiting = start(2);
-  await nodes.says("cedar", WAITING.current);
+  await nodes.says("cedar", WAITING);
   renumber(2);
   const voters = await Promise.all([start(0), start(1), waiting]);
   expect(voters).toEqual(NODES.map(() => NODES.join()));

@@ -1,7 +1,7 @@
 /**
  * Goal: verified node ids, cipher suites, compression and the audit chain work in a real cluster,
- * beside a release that has none of them. Method: three processes of `raftwork start`, each behind
- * a proxy. "a" and "c" have every option; "b" is 39a055e with plain mutual TLS.
+ * beside a node that uses none of them. Method: three processes of `raftwork start`, each behind
+ * a proxy. "a" and "c" have every option; "b" is of the last release, with plain mutual TLS.
  */
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -17,7 +17,7 @@ import { got } from "../../../server/support/served.ts";
 import { temporaryDirectory } from "../../../support/processes/directories.ts";
 import { reservePorts } from "../../../support/processes/ports.ts";
 import { EVENTUALLY, HANG_MS, LONG_TIMEOUTS } from "../../../support/waiting.ts";
-import { buildRelease } from "../../released/support/releases.ts";
+import { buildRelease, RELEASES } from "../../released/support/releases.ts";
 import { built, type Installed, StartedNodes } from "../support/started-node.ts";
 
 const SUITE = "TLS_CHACHA20_POLY1305_SHA256";
@@ -38,7 +38,7 @@ async function openPlace(port: number, httpPort: number): Promise<Place> {
 }
 
 async function installRelease(directory: string): Promise<Installed> {
-  const release = await buildRelease("39a055e");
+  const release = await buildRelease(RELEASES.at(-1));
   const module = join(directory, "workflows.mjs");
   await mkdir(join(directory, "node_modules"));
   await symlink(release, join(directory, "node_modules/raftwork"));
