@@ -47,6 +47,16 @@ const LAYERS: Readonly<Record<string, number>> = {
   index: 11,
   internals: 11,
 };
+/** Each file of src/stored counts as a file of the folder that calls it. */
+const STORED: Readonly<Record<string, string>> = {
+  "src/stored/due-times.ts": "src/builtins/schedules/",
+  "src/stored/graph-undo.ts": "src/builtins/graph/",
+  "src/stored/schedule-upgrades.ts": "src/engine/jobs/",
+  "src/stored/dead-letters.ts": "src/engine/",
+  "src/stored/fork-guesses.ts": "src/engine/forks/",
+  "src/stored/torn-save.ts": "src/runtime/host/",
+  "src/stored/misapplied-commands.ts": "src/runtime/host/",
+};
 /** Rooms of a folder, from the lowest to the highest; "" is the rest of the folder. */
 const ROOMS: Readonly<Record<string, readonly string[]>> = {
   "replication/storage": ["base", "table", "journal", "group", "encryption", ""],
@@ -123,7 +133,7 @@ function parse(path: string): ts.SourceFile {
 
 /** The folder that decides the layer of a source file. */
 function folder(path: string): string {
-  const [, first = "", second = ""] = path.split("/");
+  const [, first = "", second = ""] = (STORED[path] ?? path).split("/");
   return `${first}/${second}` in LAYERS ? `${first}/${second}` : first.replace(/\.ts$/, "");
 }
 
@@ -132,7 +142,8 @@ function folder(path: string): string {
  */
 function room(path: string): string {
   const own = folder(path);
-  return ROOMS[own]?.find((name) => path.startsWith(`src/${own}/${name}/`)) ?? "";
+  const counted = STORED[path] ?? path;
+  return ROOMS[own]?.find((name) => counted.startsWith(`src/${own}/${name}/`)) ?? "";
 }
 
 /** The source files that a file imports, as paths from the root. */
