@@ -196,8 +196,8 @@ test("open refuses frozen intrinsics, before a run can fail because of them", as
   expect(stdout).toContain("ERR_INVALID_ARGUMENT");
 });
 
-test("open refuses a Node.js that lacks what updates need, and names the version to install", async () => {
-  const { stderr } = await start(`delete Promise.withResolvers; ${REAL}`).ended;
+test("open refuses a Node.js that lacks Temporal, and names the version to install", async () => {
+  const { stderr } = await start(`delete globalThis.Temporal; ${REAL}`).ended;
   expect(stderr).toMatch(/InvalidArgumentError: .*version of Node.js.*26 or later/);
 });
 
