@@ -84,7 +84,12 @@ function gapEnd(expression: string, shown: number, timeZone: string): number {
   return end;
 }
 
-/** Offset of a zone from UTC at a time, in ms. @throws {RangeError} if the zone is unknown. */
+/**
+ * Offset of a zone from UTC at a time, in ms. It comes from Intl, because Temporal refuses zones
+ * that stored schedules may have, such as `PST` and `SystemV/EST5`.
+ *
+ * @throws {RangeError} if the zone is unknown.
+ */
 export function offsetAt(time: number, timeZone: string): number {
   if (timeZone === "UTC") return 0;
   const format =

@@ -184,3 +184,10 @@ test.each([
 ])("%j is not a valid expression", async (expression, reason) => {
   expect(await cronProblem(expression)).toContain(reason);
 });
+
+test.each([
+  ["PST", "2030-07-01T16:00Z"],
+  ["SystemV/EST5", "2030-07-01T14:00Z"],
+])("a schedule may have the zone %s, which only Intl knows", async (timeZone, time) => {
+  expect(await timesOf({ cron: ["0 9 * * *"], timeZone }, "2030-07-01", 1)).toEqual([time]);
+});
