@@ -15,6 +15,8 @@ const PAGE_PACKAGES = [
   "@preact/signals",
   "@preact/signals-core",
   "preact",
+  "temporal-polyfill",
+  "temporal-utils",
   "uplot",
 ];
 

@@ -120,7 +120,14 @@ effect(() => {
   document.title = run === null ? "Raftwork" : `${run} · Raftwork`;
 });
 
-isolateText();
-const root = document.getElementById("app");
-if (root !== null) render(<App />, root);
-void connect();
+async function start(): Promise<void> {
+  // Safari has Temporal only from 27.3.
+  if (!("Temporal" in globalThis)) await import("temporal-polyfill/global");
+  isolateText();
+  const root = document.getElementById("app");
+  if (root !== null) render(<App />, root);
+  await connect();
+}
+
+// A top-level await would split the first load into two files.
+void start();

@@ -35,6 +35,8 @@ test.each([
   ["--limit", () => list({ url, limit: "all" }), "all"],
   ["--last", () => history("a", { url, last: "few" }), "few"],
   ["--from", () => history("a", { url, from: "step" }), "step"],
+  ["--since", () => list({ url, limit: "1", since: "2030-02-31" }), "2030-02-31"],
+  ["--from", () => list({ url, limit: "1", from: "2030-02-31" }), "2030-02-31"],
   ["--since", () => list({ url, limit: "1", since: "5" }), "5"],
   ["--since", () => list({ url, limit: "1", since: "2 fortnights" }), "2 fortnights"],
 ])("%s is refused with its name and value", async (flag, command, found) => {
@@ -58,8 +60,8 @@ test("input from stdin that is not UTF-8 is refused with its position", async ()
   expect(requested).toEqual([]);
 });
 
-test("an invalid date is refused as a token's expiry", () => {
-  expect(() => createToken("ci", { expires: "day 5" })).toThrow(/--expires .*day 5/);
+test.each(["day 5", "2030-02-31"])("%s is refused as a token's expiry", (expires) => {
+  expect(() => createToken("ci", { expires })).toThrow(new RegExp(`--expires .*${expires}`));
 });
 
 test("a duration may have a space before its unit", () => {

@@ -15,6 +15,7 @@ test.each([
   { typed: ["2h", "30 min"], from: at(15, 0, 30), to: at(15, 2) },
   { typed: ["2030-01-10", "6:00"], from: at(10, 0), to: at(10, 6) },
   { typed: ["2030-01-10T00:00:00Z", ""], from: Date.UTC(2030, 0, 10), to: undefined },
+  { typed: ["2030-02-31", "2030-04-31 06:00"], from: Number.NaN, to: Number.NaN },
   { typed: ["25:00", "soon"], from: Number.NaN, to: Number.NaN },
 ])("the period $typed", ({ typed: [from = "", to = ""], ...expected }) => {
   expect(parsePeriod(from, to, NOW)).toEqual({ from: expected.from, to: expected.to });

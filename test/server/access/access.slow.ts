@@ -150,6 +150,7 @@ test.each([
 
 test.each([
   ["name: ci\nrole: read\nexpiry: 2030-01-01", /line 4: .*"expiry"; did you mean expires\?/],
+  ["name: ci\nrole: read\nexpires: 2030-02-31", /in expires, got "2030-02-31" for ci/],
   ["name: ci\nrol: read", /line 3: .*did you mean role\?/],
   ["name: ci", /line 1: an entry without role$/],
   ["name: ci\nrole: boss", /line 3: role must be .*"operate"/],

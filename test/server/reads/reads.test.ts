@@ -212,6 +212,7 @@ test.each([
     "ERR_INVALID_ARGUMENT",
     "status in the query to be one of running, completed",
   ],
+  ["/runs?startedAfter=2030-02-31", 400, "ERR_INVALID_ARGUMENT", '"2030-02-31"'],
   ["/runs?startedAfter=day+5", 400, "ERR_INVALID_ARGUMENT", '"day 5"'],
   ["/runs/order%2Fwaits/history?from=1&last=2", 400, "ERR_INVALID_ARGUMENT", "last"],
   ["/runs/order%2Fwaits/history?follow=true", 400, "ERR_INVALID_ARGUMENT", "x-ndjson"],

@@ -66,6 +66,7 @@ test.each([
   ["/schedules/none/pause", {}, 404, "ERR_SCHEDULE_NOT_FOUND"],
   ["/schedules/none/pause", { why: "x" }, 400, "ERR_INVALID_ARGUMENT"],
   ["/schedules/none/backfill", { from: 0, to: 1, rerun: "yes" }, 400, "ERR_INVALID_ARGUMENT"],
+  ["/schedules/none/backfill", { from: 0, to: "2020-02-31" }, 400, "ERR_INVALID_ARGUMENT"],
   ["/schedules/none/backfill", {}, 400, "ERR_INVALID_ARGUMENT"],
   ["/schedules/none/backfill", { from: "soon", to: 1 }, 400, "ERR_INVALID_ARGUMENT"],
 ])("POST %s with %j is refused", async (path, body, status, code) => {

@@ -79,6 +79,18 @@ test("on a phone, going back restores the scroll position of the list", async ()
   await page.context().close();
 });
 
+test("a browser without Temporal reads dates too", async () => {
+  await place(runtime, orderOf(41_001, "well"));
+  const { page, complaints } = await openPage(browser, "about:blank");
+  await page.addInitScript("delete globalThis.Temporal");
+  await page.goto(`${server.url}?q=order-41001&from=2020-02-28`);
+  await row(page, "order-41001").waitFor();
+  await page.goto(`${server.url}?q=order-41001&from=2020-02-31`);
+  await page.getByText("Enter a time such as").waitFor();
+  expect(complaints).toEqual([]);
+  await page.context().close();
+});
+
 test("a run that is too old for the search is found by its id", async () => {
   await place(runtime, orderOf(40_001, "well"));
   const { page } = await openPage(browser, server.url);
