@@ -5,7 +5,6 @@ import type { MemberAnswer } from "../../src/http-api/answers.ts";
 import { pathPart } from "../../src/util/text/path-part.ts";
 import { hasDatabase, send } from "../app/api.ts";
 import { Dialog } from "../parts/dialog.tsx";
-import { exactly } from "../parts/fields.ts";
 
 type OpenDialog = "lead" | "remove" | null;
 
@@ -57,7 +56,7 @@ export function MemberActions({ member }: { readonly member: MemberAnswer }) {
           </p>
           <label>
             Type the node id to confirm
-            <input name="id" required autocomplete="off" pattern={exactly(nodeId)} />
+            <input name="id" required autocomplete="off" pattern={RegExp.escape(nodeId)} />
           </label>
         </Dialog>
       )}

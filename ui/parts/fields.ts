@@ -21,13 +21,5 @@ export function jsonField(form: FormData, name: string): unknown {
   throw new JsonError(`This is not valid JSON. ${help}`);
 }
 
-/** Returns an input pattern that matches only this text. */
-export function exactly(text: string): string {
-  return text.replace(/[\\^$.*+?()[\]{}|/\-&!#%,:;<=>@`~]/g, (character) => {
-    const code = character.codePointAt(0) ?? 0;
-    return `\\x${code.toString(16).padStart(2, "0")}`;
-  });
-}
-
 /** A field does not contain valid JSON. The message is meant for the user. */
 export class JsonError extends Error {}

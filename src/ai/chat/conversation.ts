@@ -81,9 +81,7 @@ export function checkStore(store: unknown): asserts store is ChatStore {
  */
 export function storable(message: UIMessage): UIMessage {
   const replace = (_key: string, value: unknown): unknown =>
-    typeof value === "string"
-      ? value.replace(/\p{Surrogate}/gu, "\ufffd").replaceAll("\0", "\ufffd")
-      : value;
+    typeof value === "string" ? value.toWellFormed().replaceAll("\0", "\ufffd") : value;
   const parts = message.parts.map(recordKeyOrder);
   return JSON.parse(JSON.stringify({ ...message, parts }, replace)) as UIMessage;
 }

@@ -19,7 +19,6 @@ interface ValueProblem {
   readonly found: string;
 }
 
-const LONE_SURROGATE = /\p{Surrogate}/u;
 const KINDS = "a string, a finite number, a boolean, a valid Date or a list of strings";
 
 /** Returns the reason why a value is not a valid attribute, or null if it is valid. */
@@ -53,7 +52,7 @@ export function attributeProblem(value: unknown): ValueProblem | null {
 }
 
 function textProblem(value: string): ValueProblem | null {
-  if (LONE_SURROGATE.test(value)) {
+  if (!value.isWellFormed()) {
     return { expected: "well-formed Unicode", found: "a text with a lone surrogate" };
   }
   const size = utf8Size(value);

@@ -39,7 +39,7 @@ export function parseSearch(search: string): ParsedSearch {
 
 /** Returns a pattern that finds the text in any case. */
 export function patternOf(text: string): RegExp {
-  return new RegExp(text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"), "iu");
+  return new RegExp(RegExp.escape(text), "iu");
 }
 
 /** Returns the first match with its surroundings; null if there is none. */

@@ -106,7 +106,6 @@ const PART_STATES: readonly SnapshotPart["state"][] = ["part", "end", "givenUp",
  * truncated.
  */
 const TEXT_MAX = 512;
-const LONE_SURROGATE = /\p{Surrogate}/gu;
 
 /** The empty name, for an absent or unknown node. */
 export const NO_NAME: NodeName = Object.freeze({ clusterId: "", nodeId: "", incarnation: 0 });
@@ -281,5 +280,5 @@ function oneOf<T>(choices: readonly T[], value: unknown, field: string): T {
 
 function truncate(input: string | undefined): string {
   // A lone surrogate could be encoded, but every decoder would reject it.
-  return input === undefined ? "" : input.slice(0, TEXT_MAX).replace(LONE_SURROGATE, "\ufffd");
+  return input === undefined ? "" : input.slice(0, TEXT_MAX).toWellFormed();
 }
