@@ -17,7 +17,7 @@ export async function readOrders(
   onSkip: (line: number, reason: string) => void,
 ): Promise<Order[]> {
   const orders = new Map<string, Order>();
-  const lines = decode(await readFile(file)).split(/\r\n?|\n/);
+  const lines = decode(await readFile(file), file).split(/\r\n?|\n/);
   for (const [at, line] of lines.entries()) {
     if (line.trim() === "") continue;
     try {
@@ -31,14 +31,11 @@ export async function readOrders(
   return [...orders.values()];
 }
 
-/** Programs on Windows also save text as UTF-16 or Windows-1252. */
-function decode(bytes: Uint8Array): string {
-  if (bytes[0] === 0xff) return new TextDecoder("utf-16le").decode(bytes);
-  if (bytes[0] === 0xfe) return new TextDecoder("utf-16be").decode(bytes);
+function decode(bytes: Uint8Array, file: URL): string {
   try {
     return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
-  } catch {
-    return new TextDecoder("windows-1252").decode(bytes);
+  } catch (cause) {
+    throw new Error(`${file.href} is not UTF-8. Save it as UTF-8`, { cause });
   }
 }
 

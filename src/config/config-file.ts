@@ -1,6 +1,5 @@
 /**
- * Reads a configuration file: YAML, JSON, or a module. Accepts files as editors save them: with a
- * byte-order mark, as UTF-16, with comments.
+ * Reads a configuration file: YAML, JSON, or a module. JSON may have comments.
  */
 import { readFile } from "node:fs/promises";
 import { basename, extname, resolve } from "node:path";
@@ -55,7 +54,7 @@ export async function readConfigFile(path: string, options: FoundOptions): Promi
     const found = `${bytes.length} bytes`;
     refuse(path, { expected: `a configuration file of at most ${FILE_BYTES_MAX} bytes`, found });
   }
-  const text = yamlText(bytes);
+  const text = yamlText(bytes, basename(path));
   const isJson = extname(path).toLowerCase() === ".json";
   readText(isJson ? withoutComments(text) : text, basename(path), options);
 }

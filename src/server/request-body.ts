@@ -4,7 +4,7 @@ import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
 import { checked, listIn } from "../http-api/checked.ts";
 import { LARGE_BODY_BYTES } from "../http-api/values.ts";
 import { objectBytesOf } from "../util/system/heap.ts";
-import { strictText } from "../util/text/file-text.ts";
+import { fileText } from "../util/text/file-text.ts";
 import { parseJson } from "../util/text/json-text.ts";
 import type { BodyOwner, LargeBodies } from "./large-bodies.ts";
 import type { RequestContext } from "./routes/base/route.ts";
@@ -59,7 +59,7 @@ export class RequestBody implements BodyOwner {
     const whole = Buffer.concat(chunks.splice(0));
     const heapBytes = whole.length + objectBytesOf(whole);
     if (heapBytes >= LARGE_BODY_BYTES) await this.#large.toParse(this, heapBytes);
-    const text = strictText(whole, "the body");
+    const text = fileText(whole, "the body", "Send it as UTF-8");
     const parsed = parseJson(text === "" ? "{}" : text);
     if (parsed.type !== "value") throw new InvalidArgumentError({ field: "the body", ...parsed });
     return checked(schema, parsed.value, "the body");

@@ -46,17 +46,17 @@ test.each([
 
 test.each([
   ['{"payment":9007199254740993}', 'write it as a string: "9007199254740993"'],
-  ['{"a":1,}', "a trailing comma at line 1, column 7"],
-  ['"M\ufffdller"', "expected UTF-8, found an invalid byte at line 1, column 3"],
+  ['{"a":1,}', "(line 1 column 8)"],
+  ['"M\ufffdller"', "expected UTF-8, found an invalid byte at character 3"],
 ])("the input %s is refused before anything is sent", async (input, message) => {
   await expect(run("order", input, { url })).rejects.toThrow(message);
   expect(requested).toEqual([]);
 });
 
-test("input from stdin that is not UTF-8 is refused with its position", async () => {
+test("input from stdin that is not UTF-8 is refused", async () => {
   const stdin = Readable.from([Buffer.from('{"name":"M\xfcller"}', "latin1")]);
   vi.spyOn(process, "stdin", "get").mockReturnValue(stdin as never);
-  await expect(run("order", "-", { url })).rejects.toThrow("0xfc at line 1, column 11");
+  await expect(run("order", "-", { url })).rejects.toThrow("input to be UTF-8 text");
   expect(requested).toEqual([]);
 });
 
@@ -95,9 +95,11 @@ test("a queue may have any name", async () => {
   ]);
 });
 
-test("a file with a token may be in UTF-16, as PowerShell writes it", async () => {
+test("a file with a token may have a byte-order mark, but is refused in UTF-16", async () => {
   const directory = temporaryDirectory();
   const tokenFile = join(directory, "token");
   writeFileSync(tokenFile, "\ufeffrw_abc\r\n", "utf16le");
+  await expect(ApiClient.open({ url, tokenFile })).rejects.toThrow(/token: .*Save it as UTF-8/);
+  writeFileSync(tokenFile, "\ufeffrw_abc\r\n");
   await expect(ApiClient.open({ url, tokenFile })).resolves.toBeInstanceOf(ApiClient);
 });

@@ -22,5 +22,5 @@ test("a stream gives the lines that were written, with or without a last newline
 
 test("text after U+2028 in a YAML value is not taken for a key", () => {
   const text = 'token: "a\u2028b:\u00a0c"\n';
-  expect(yamlText(Buffer.from(text))).toBe(text);
+  expect(yamlText(Buffer.from(text), "a.yaml")).toBe(text);
 });

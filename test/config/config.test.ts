@@ -33,23 +33,12 @@ cluster:
 `;
 const JSON_TEXT = JSON.stringify(WANTED, null, "\t");
 
-function utf16be(text: string): Buffer {
-  return Buffer.from(`\ufeff${text}`, "utf16le").swap16();
-}
-
 describe("a file gives the same options", () => {
   test.each<[string, string, string | Buffer]>([
     ["as YAML", "raftwork.yaml", YAML],
     ["with CRLF", "raftwork.yml", YAML.replaceAll("\n", "\r\n")],
-    ["with CR after a comment", "raftwork.yml", `# ours\n${YAML}`.replaceAll("\n", "\r")],
-    ["with no-break spaces", "raftwork.yml", YAML.replace("  age: ", "\u00a0\u00a0age:\u00a0")],
+    ["with a no-break space in a comment", "raftwork.yml", `# ours:\u00a0all\n${YAML}`],
     ["with a byte-order mark", "raftwork.yaml", `\ufeff${YAML}`],
-    [
-      "as UTF-16, as PowerShell writes it",
-      "raftwork.yaml",
-      Buffer.from(`\ufeff${YAML}`, "utf16le"),
-    ],
-    ["as UTF-16 with the other byte order", "raftwork.yaml", utf16be(YAML)],
     ["with quoted numbers", "raftwork.yaml", YAML.replace("7400 }\nc", '"7400" }\nc')],
     [
       "with keys in another case",
@@ -82,6 +71,17 @@ describe("a file gives the same options", () => {
     await writeFile(join(directory, file), content);
     expect(await loadConfig({ directory, environment: {} })).toEqual(WANTED);
   });
+});
+
+test.each<[string, string | Buffer, RegExp]>([
+  ["in UTF-16", Buffer.from(`\ufeff${YAML}`, "utf16le"), /raftwork.yaml .*Save it as UTF-8/],
+  ["in Latin-1", Buffer.from(`# M\xfcller\n${YAML}`, "latin1"), /raftwork.yaml .*Save it as UTF-8/],
+  ["with CR after a comment", `# ours\n${YAML}`.replaceAll("\n", "\r"), /yaml:1 .*ends in CR/],
+  ["indented by no-break spaces", YAML.replace("  age", "\u00a0\u00a0age"), /yaml:4 .*no-break/],
+  ["with a no-break space after a key", YAML.replace(" amber", "\u00a0amber"), /yaml:1 .*no-break/],
+])("a file %s is refused with that cause", async (_name, content, message) => {
+  await writeFile(join(directory, "raftwork.yaml"), content);
+  await expect(loadConfig({ directory, environment: {} })).rejects.toThrow(message);
 });
 
 test.each([
@@ -178,20 +178,23 @@ test("every option in the table is accepted by the runtime or its server, and ha
   }
 });
 
-test("certificate files may be in UTF-16, as PowerShell writes them", async () => {
+test("certificate files may have a byte-order mark, but are refused in UTF-16", async () => {
   const files = { certFile: "a.pem", keyFile: "a.key" };
   for (const name of Object.values(files)) {
     const pem = await readFile(
       new URL(`../replication/transport/testdata/tls/${name}`, import.meta.url),
       "utf8",
     );
-    await writeFile(join(directory, name), `\ufeff${pem}`, "utf16le");
+    await writeFile(join(directory, name), `\ufeff${pem}`);
   }
-  const options = await loadServeOptions({
+  const paths = {
     certFile: join(directory, files.certFile),
     keyFile: join(directory, files.keyFile),
-  });
+  };
+  const options = await loadServeOptions(paths);
   expect(options?.tls).toMatchObject({ cert: expect.stringMatching(/^-----BEGIN/) });
+  await writeFile(paths.keyFile, await readFile(paths.keyFile, "utf8"), "utf16le");
+  await expect(loadServeOptions(paths)).rejects.toThrow(/server.keyFile .*a.key.* to be UTF-8/);
 });
 
 test("a file with more than 2,000 keys is refused", async () => {

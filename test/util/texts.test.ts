@@ -70,17 +70,22 @@ test("endOfTime returns the end of the day for a date, and a time unchanged", ()
   expect(endOfTime("2030-01-31T12:00Z")).toBe(parseTime("2030-01-31T12:00Z"));
 });
 
-test.each(["utf8", "utf-8 with a mark", "utf16le", "utf16be"])(
-  "a file in %s is read",
-  (encoding) => {
-    const text = "Müller\n";
-    const wide = Buffer.from(`\ufeff${text}`, "utf16le");
-    const bytes = {
-      utf8: Buffer.from(text),
-      "utf-8 with a mark": Buffer.from(`\ufeff${text}`),
-      utf16le: wide,
-      utf16be: Buffer.from(wide).swap16(),
-    }[encoding];
-    expect(fileText(bytes ?? Buffer.alloc(0))).toBe(text);
-  },
-);
+test.each(["", "\ufeff"])("a file in UTF-8 is read after the mark %j", (mark) => {
+  const text = "Müller \ufffd😀\r\n";
+  expect(fileText(Buffer.from(mark + text))).toBe(text);
+});
+
+test.each([
+  ["UTF-16", Buffer.from("\ufeffsecret", "utf16le")],
+  ["big-endian UTF-16", Buffer.from("\ufeffsecret", "utf16le").swap16()],
+  ["UTF-16 without a mark", Buffer.from("secret", "utf16le")],
+  ["Latin-1", Buffer.from("secret M\xfcller", "latin1")],
+])("a file in %s is refused with its name and the remedy, but not its content", (_name, bytes) => {
+  expect(() => fileText(bytes, "a.yaml")).toThrow(
+    expect.objectContaining({
+      code: "ERR_INVALID_ARGUMENT",
+      message:
+        "Expected a.yaml to be UTF-8 text, got other bytes, such as UTF-16 or Latin-1. Save it as UTF-8; in PowerShell, use Set-Content -Encoding utf8 instead of >",
+    }),
+  );
+});

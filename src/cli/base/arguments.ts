@@ -5,8 +5,8 @@
 import { buffer } from "node:stream/consumers";
 import type { Value } from "../../http-api/answers.ts";
 import { durationOfText } from "../../util/text/duration.ts";
-import { REPLACEMENT, strictText } from "../../util/text/file-text.ts";
-import { parseJson, positionIn } from "../../util/text/json-text.ts";
+import { fileText, REPLACEMENT } from "../../util/text/file-text.ts";
+import { parseJson } from "../../util/text/json-text.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 
 const SHOWN_MAX = 60;
@@ -28,16 +28,19 @@ export async function jsonArgument(
   // Node has already decoded the arguments, so the replacement character is the only trace of an
   // invalid byte.
   if (text.includes(REPLACEMENT)) {
-    const at = positionIn(text, text.indexOf(REPLACEMENT));
-    refuse("UTF-8", `an invalid byte at ${at} (write \\ufffd if you mean that character)`);
+    const at = text.indexOf(REPLACEMENT) + 1;
+    refuse(
+      "UTF-8",
+      `an invalid byte at character ${at} (write \\ufffd if you mean that character)`,
+    );
   }
-  const source = text === "-" ? strictText(await buffer(process.stdin), field) : text;
+  const source = text === "-" ? fileText(await buffer(process.stdin), field) : text;
   const parsed = parseJson(source);
   if (parsed.type === "value") return parsed.value as Value;
   if (parsed.type === "rounded") return refuse(parsed.expected, parsed.found);
   // The text is shown because the shell may have removed its quotes.
   const shown = source.length > SHOWN_MAX ? `${source.slice(0, SHOWN_MAX)}…` : source;
-  const found = source.trim() === "" ? "none" : `${parsed.found}: ${shown.trimEnd()}`;
+  const found = source.trim() === "" ? "none" : `${parsed.found}, in ${shown.trimEnd()}`;
   return refuse(`JSON, such as '{"cents":5}' or '"text"'`, found);
 }
 

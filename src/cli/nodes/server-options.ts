@@ -39,10 +39,11 @@ async function loadTls({
       const message = `${field} is missing: certFile and keyFile must both be set`;
       throw new InvalidArgumentError({ field, message });
     }
-    return readFile(path).then(fileText, (error: unknown) => {
+    const bytes = await readFile(path).catch((error: unknown) => {
       const found = error instanceof Error ? error.message : String(error);
       throw new InvalidArgumentError({ field, expected: "a readable file", found });
     });
+    return fileText(bytes, `${field} (${path})`);
   };
   return { cert: await read("certFile", certFile), key: await read("keyFile", keyFile) };
 }

@@ -7,7 +7,7 @@
  * message of the user's error.
  */
 import { readFile } from "node:fs/promises";
-import { EncryptionKeyError } from "../../errors/index.ts";
+import { EncryptionKeyError, InvalidArgumentError } from "../../errors/index.ts";
 import type { Keys } from "../../replication/storage/encryption/cipher.ts";
 import type { Logger } from "../../util/base/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/system/scheduler.ts";
@@ -108,8 +108,12 @@ export class KeySource {
     const load = async (): Promise<Keys> => {
       let found: KeyRing | string;
       try {
-        found = typeof source === "string" ? fileText(await readFile(source)) : await source();
+        found =
+          typeof source === "string" ? fileText(await readFile(source), field) : await source();
       } catch (error) {
+        if (typeof source === "string" && error instanceof InvalidArgumentError) {
+          return this.#refuse(error.message);
+        }
         return this.#refuse(`${field} failed with ${kindOf(error)}`);
       }
       return this.#check(typeof source === "string" ? this.#parse(found as string, field) : found);

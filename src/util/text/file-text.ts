@@ -1,55 +1,48 @@
-/** Decodes files and request bodies in the encodings that editors save. */
+/** Decodes files and request bodies, which must be UTF-8. */
 import { InvalidArgumentError } from "../../errors/index.ts";
-import { positionIn } from "./json-text.ts";
 
-/** The character that a decoder puts in place of invalid bytes. */
+/** The character that Node.js puts in place of invalid bytes in arguments and variables. */
 export const REPLACEMENT = "\ufffd";
 
+const SAVE = "Save it as UTF-8; in PowerShell, use Set-Content -Encoding utf8 instead of >";
+/** The start of a YAML line, up to a no-break space in its indentation or after its key. */
+const NO_BREAK_SPACE = /^[ -]*(?:"?\w[\w.-]*"?: *)?\u00a0/;
+
 /**
- * Decodes UTF-8, or UTF-16 as PowerShell and old editors write it, and drops the byte-order mark.
- * Invalid bytes become {@link REPLACEMENT}: use it for formats that may have them in comments.
+ * Decodes UTF-8, and drops a byte-order mark. `name` names the file in the error, which quotes none
+ * of its content.
+ *
+ * @throws {InvalidArgumentError} for another encoding.
  */
-export function fileText(bytes: Uint8Array): string {
-  return new TextDecoder(encodingOf(bytes)).decode(bytes);
+export function fileText(bytes: Uint8Array, name = "the file", advice: string = SAVE): string {
+  try {
+    const text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+    // UTF-16 without a byte-order mark can be valid UTF-8, with a zero beside each letter.
+    if (!text.includes("\0")) return text;
+  } catch {
+    // Refused below.
+  }
+  const found = "other bytes, such as UTF-16 or Latin-1";
+  throw new InvalidArgumentError({ field: name, expected: "UTF-8 text", found, advice });
 }
 
 /**
- * Like {@link fileText}, for YAML. The parser does not treat a lone CR as a line end, so a comment
- * would hide the rest of the file. Text copied from a web page may have no-break spaces before and
- * after a key.
+ * Like {@link fileText}, but also refuses what the YAML parser would misread without an error. It
+ * takes a no-break space for a letter, and does not end a comment at a lone CR.
  */
-export function yamlText(bytes: Uint8Array): string {
-  return fileText(bytes)
-    .replaceAll(/\r\n?/g, "\n")
-    .replaceAll(/(?<=^|\n)[ \u00a0-]*\w[\w.-]*:\u00a0*/g, (key) => key.replaceAll("\u00a0", " "));
-}
-
-/**
- * Like {@link fileText}.
- * @throws {InvalidArgumentError} with the position of the first invalid byte.
- */
-export function strictText(bytes: Uint8Array, field: string): string {
-  const text = fileText(bytes);
-  if (!text.includes(REPLACEMENT)) return text;
-  const encoding = encodingOf(bytes);
-  const isUtf8 = encoding === "utf-8";
-  const replacement = { "utf-8": "efbfbd", "utf-16le": "fdff", "utf-16be": "fffd" }[encoding];
-  const hex = (at: number, count: number): string =>
-    Buffer.from(bytes.subarray(at, at + count)).toString("hex");
-  let offset = isUtf8 ? (hex(0, 3) === "efbbbf" ? 3 : 0) : 2;
-  let decoded = 0;
-  // The input may contain the replacement character itself.
-  for (const { index } of text.matchAll(/\ufffd/g)) {
-    offset += Buffer.byteLength(text.slice(decoded, index), isUtf8 ? "utf8" : "utf16le");
-    decoded = index;
-    if (hex(offset, replacement.length / 2) === replacement) continue;
-    const found = `the byte 0x${hex(offset, 1)} at ${positionIn(text, index)}`;
-    throw new InvalidArgumentError({ field, expected: isUtf8 ? "UTF-8" : "UTF-16", found });
+export function yamlText(bytes: Uint8Array, name: string): string {
+  const text = fileText(bytes, name);
+  for (const [at, line] of text.split(/\r?\n/).entries()) {
+    const refuse = (found: string, advice: string): never => {
+      throw new InvalidArgumentError({
+        field: `${name}:${at + 1}`,
+        expected: "YAML or JSON",
+        found,
+        advice,
+      });
+    };
+    if (line.includes("\r")) refuse("a line that ends in CR", "Save it with LF or CRLF");
+    if (NO_BREAK_SPACE.test(line)) refuse("a no-break space (U+00A0)", "Type a plain space");
   }
   return text;
-}
-
-function encodingOf([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
-  if (first === 0xff && second === 0xfe) return "utf-16le";
-  return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
 }

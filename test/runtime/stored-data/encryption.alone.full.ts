@@ -163,7 +163,7 @@ test("a keys function that hangs times out, and is called again at the next refr
 test("reads a key file as editors save it", async () => {
   const keyFile = join(temporaryDirectory(), "keys");
   const text = `\ufeff# keys\n\n  ${keyFileOf("2026", "1")}`.replaceAll("\n", " \r\n");
-  writeFileSync(keyFile, text, "utf16le");
+  writeFileSync(keyFile, text);
   const dataDir = temporaryDirectory();
   await (await open(dataDir, { keyFile })).close();
   await using runtime = await open(dataDir, { keys: () => ringOf("2026") });
@@ -187,6 +187,7 @@ test.each([
     given: { keys: () => ({ current: "k", keys: { k: Buffer.from(KEY_TEXT) } }) },
     error: "to be 32 bytes, got 44 bytes",
   },
+  { file: Buffer.from(`\ufeff${keyFileOf("k")}`, "utf16le"), error: "keys to be UTF-8 text" },
   { file: "# none\n", error: "has no keys" },
   { file: `${KEY_TEXT}\n`, error: "expected line 1 of the key file" },
   { file: `${keyFileOf("k")}${KEY_TEXT} k\n`, error: "expected line 2 of the key file" },

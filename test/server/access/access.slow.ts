@@ -101,9 +101,9 @@ test("a token is valid through its expiry day", async () => {
   }
 });
 
-test("a tokens file may be in UTF-16, as PowerShell writes it", async () => {
+test("a tokens file may have a byte-order mark and CRLF", async () => {
   const file = join(directory, "wide.yaml");
-  writeFileSync(file, `\ufeff${tokens.read.line}\r\n`, "utf16le");
+  writeFileSync(file, `\ufeff${tokens.read.line}\r\n`);
   const known = await Tokens.open(file, silentLogger);
   expect(await known.find(tokens.read.token)).toMatchObject({ role: "read" });
 });
@@ -134,7 +134,6 @@ function typedEntry(fields: string): string {
 test.each([
   ["name: ci\nrole: read\nexpires:", "ci"],
   ['name: ci\nrole: read\nexpires: ""', "ci"],
-  ["name:\u00a0ci\r  role: read", "ci"],
   ["name: 007\nrole: READ", "007"],
   ["name: ci\n<<: { role: read }", "ci"],
 ])("a token may be written as %j", async (fields, name) => {
@@ -151,6 +150,8 @@ test.each([
 test.each([
   ["name: ci\nrole: read\nexpiry: 2030-01-01", /line 4: .*"expiry"; did you mean expires\?/],
   ["name: ci\nrole: read\nexpires: 2030-02-31", /in expires, got "2030-02-31" for ci/],
+  ["name:\u00a0ci\nrole: read", /mistyped.yaml:2 .*no-break space/],
+  ["name: ci # ours\r  role: read", /mistyped.yaml:2 .*ends in CR/],
   ["name: ci\nrol: read", /line 3: .*did you mean role\?/],
   ["name: ci", /line 1: an entry without role$/],
   ["name: ci\nrole: boss", /line 3: role must be .*"operate"/],
@@ -162,13 +163,10 @@ test.each([
   await expect(Tokens.open(file, silentLogger)).rejects.toThrow(message);
 });
 
-test("a token whose name is not UTF-8 stays valid, with a warning", async () => {
-  const file = join(directory, "latin.yaml");
-  writeFileSync(file, typedEntry("name: M\xfcller\nrole: read"), "latin1");
-  const warn = vi.fn();
-  const known = await Tokens.open(file, { ...silentLogger, warn });
-  expect(await known.find(tokens.read.token)).not.toBeNull();
-  expect(warn).toHaveBeenCalledWith(expect.anything(), "the name of a token is not UTF-8");
+test.each(["latin1", "utf16le"] as const)("a tokens file in %s is refused", async (encoding) => {
+  const file = join(directory, "encoded.yaml");
+  writeFileSync(file, typedEntry("name: M\xfcller\nrole: read"), encoding);
+  await expect(Tokens.open(file, silentLogger)).rejects.toThrow(/encoded.yaml .*Save it as UTF-8/);
 });
 
 test("a caller without permission to see values gets none", async () => {

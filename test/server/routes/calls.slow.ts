@@ -149,8 +149,8 @@ test.each([
 
 test.each([
   ["9007199254740993", 'write it as a string: "9007199254740993"'],
-  ['"M\xfcller"', "UTF-8, got the byte 0xfc at line 1, column 53"],
-  ["[1,]", "a trailing comma at line 1, column 53"],
+  ['"M\xfcller"', "the body to be UTF-8 text"],
+  ["[1,]", "a syntax error: Unexpected token ']'"],
 ])("the input %s is refused, not changed", async (input, detail) => {
   const { status, body } = await got(`${served.server.url}api/v1/runs`, {
     method: "POST",

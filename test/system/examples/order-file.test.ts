@@ -19,12 +19,13 @@ async function read(content: string | Buffer) {
 test.each([
   { form: "blank lines", content: `\n \t\n${lineOf()}\n\n` },
   { form: "a byte order mark and CRLF", content: `\ufeff${lineOf()}\r\n\r\n` },
-  { form: "UTF-16", content: Buffer.from(`\ufeff${lineOf()}\r\n`, "utf16le") },
-  { form: "big-endian UTF-16", content: Buffer.from(`\ufeff${lineOf()}`, "utf16le").swap16() },
-  { form: "Windows-1252", content: Buffer.from(lineOf(), "latin1") },
   { form: "a numeric id and quoted cents", content: lineOf({ id: 1, cents: "900" }) },
 ])("orders are read from a file with $form", async ({ content }) => {
   expect(await read(content)).toEqual({ orders: [ORDER], skipped: [] });
+});
+
+test.each(["utf16le", "latin1"] as const)("a file in %s is refused", async (encoding) => {
+  await expect(read(Buffer.from(lineOf(), encoding))).rejects.toThrow("orders.jsonl is not UTF-8");
 });
 
 test.each([

@@ -248,13 +248,11 @@ export async function tlsVersion(options: TlsOptions): Promise<string> {
   return parts.join(" ");
 }
 
-/** Reads a file and converts it to UTF-8: PowerShell's `>` writes PEM as UTF-16. */
+/** Reads a file without its byte-order mark. */
 async function readPem(options: TlsOptions, name: (typeof FILES)[number]): Promise<Buffer> {
-  try {
-    return Buffer.from(fileText(await readFile(options[name])));
-  } catch (cause) {
-    return unreadable(name, options[name], cause);
-  }
+  const path = options[name];
+  const bytes = await readFile(path).catch((cause: unknown) => unreadable(name, path, cause));
+  return Buffer.from(fileText(bytes, `tls.${name} (${path})`));
 }
 
 /**

@@ -243,16 +243,16 @@ describe("TLS files in common formats", () => {
 
   const text = (bytes: Buffer): string => bytes.toString("latin1");
   test.each<[string, (bytes: Buffer) => Uint8Array]>([
-    ["UTF-16, as PowerShell writes it", (bytes) => Buffer.from(`\ufeff${text(bytes)}`, "utf16le")],
-    [
-      "UTF-16 of the other order",
-      (bytes) => Buffer.from(`\ufeff${text(bytes)}`, "utf16le").swap16(),
-    ],
     ["a byte-order mark", (bytes) => Buffer.from(`\ufeff${text(bytes)}`)],
     ["lines that end as on Windows", (bytes) => Buffer.from(text(bytes).replaceAll("\n", "\r\n"))],
     ["words before them", (bytes) => Buffer.concat([Buffer.from("Größe: klein\n"), bytes])],
   ])("are read with %s", async (_what, change) => {
     await expectReached(copies(change));
+  });
+
+  test("are refused in UTF-16, with the file and the remedy", async () => {
+    const tls = copies((bytes) => Buffer.from(`\ufeff${text(bytes)}`, "utf16le"));
+    await expect(open("a", tls)).rejects.toThrow(/tls\.(\w+) \(.*\1\) .*Save it as UTF-8/);
   });
 
   test("may contain expired authorities next to a valid one, with a warning", async () => {
