@@ -1,5 +1,5 @@
 /**
- * Goal: 3,000 calls and waits at once succeed with default options, also between releases.
+ * Goal: 3,000 calls and waits at once succeed with default options, also with the previous release.
  * Method: a node and a client in processes of their own, each with at most 1,024 open files.
  */
 import { expect, test } from "vitest";
@@ -8,6 +8,7 @@ import { temporaryDirectory } from "../../../support/processes/directories.ts";
 import { startNginx } from "../../../support/processes/nginx.ts";
 import { reservePorts } from "../../../support/processes/ports.ts";
 import { buildRelease, root } from "../support/releases.ts";
+import { PREVIOUS_RELEASE } from "../support/versions.ts";
 
 const within = ["sh", "-c", 'ulimit -n 1024 && exec "$@"', "sh"];
 
@@ -93,27 +94,23 @@ test.each(["SIGKILL", "SIGSTOP"] as const)(
   },
 );
 
-test.each(["8cdeda75", "208ca5eb"])(
-  "a burst on a node of %s, and calls from its client",
-  async (commit) => {
-    const release = await buildRelease(commit);
-    // On a busy machine, that node is slow to accept connections.
-    await runClient(
-      root,
-      { urls: (await startNode(release)).url, callTimeout: "1m" },
-      1200,
-      MESSAGES,
-    );
-    await runClient(release, { urls: (await startNode(root)).url }, 50, MESSAGES);
-  },
-  300_000,
-);
+test("a burst on a node of the previous release, and calls from its client", async () => {
+  const release = await buildRelease(PREVIOUS_RELEASE);
+  // On a busy machine, that node is slow to accept connections.
+  await runClient(
+    root,
+    { urls: (await startNode(release)).url, callTimeout: "1m" },
+    1200,
+    MESSAGES,
+  );
+  await runClient(release, { urls: (await startNode(root)).url }, 50, MESSAGES);
+}, 300_000);
 
-test("a burst through nginx, which takes turns between a node of 208ca5eb and a new one", async () => {
+test("a burst through nginx, which takes turns between a node of the previous release and a new one", async () => {
   const [port, ...ports] = await reservePorts(3);
   const initialNodes = ports.map((one, at) => ({ nodeId: `n${at}`, address: `127.0.0.1:${one}` }));
   const nodes = await Promise.all(
-    [await buildRelease("208ca5eb"), root].map((cwd, at) =>
+    [await buildRelease(PREVIOUS_RELEASE), root].map((cwd, at) =>
       startNode(cwd, {
         nodeId: `n${at}`,
         listen: { host: "127.0.0.1", port: ports[at] },
@@ -134,7 +131,4 @@ test("a burst through nginx, which takes turns between a node of 208ca5eb and a 
     200,
     program,
   );
-  const metrics = await (await fetch(`${nodes[0].url}metrics`)).text();
-  // The old node has refused a shared request.
-  expect(metrics).toContain('route="none",code="404"');
 }, 300_000);

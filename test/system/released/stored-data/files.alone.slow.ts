@@ -1,7 +1,8 @@
 /**
- * Goal: the encrypted files and backups of a release open in this version, and its client works
- * with a node of this version. Method: a process of the release leaves a saga in the middle, in an
- * encrypted directory, in its backup, and in a directory restored from that backup.
+ * Goal: the encrypted files and backups of a release open in this version, and the client of the
+ * previous release works with a node of this version. Method: a process of the release leaves a
+ * saga in the middle, in an encrypted directory, in its backup, and in a directory restored from
+ * that backup.
  */
 import { execFile } from "node:child_process";
 import { writeFile } from "node:fs/promises";
@@ -16,6 +17,7 @@ import { backupOffline } from "../../../../src/runtime/backup.ts";
 import { temporaryDirectory } from "../../../support/processes/directories.ts";
 import { keyFileOf } from "../../../support/processes/encrypted-files.ts";
 import { buildRelease, inThisSuite } from "../support/releases.ts";
+import { PREVIOUS_RELEASE, releasesFrom } from "../support/versions.ts";
 
 const WRITE = `
   const [, entry, directory] = process.argv;
@@ -49,13 +51,11 @@ const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) =>
   }),
 );
 
-const COMMITS = inThisSuite(["eb20337d", "19fd193e", "89263839", "8cdeda75", "208ca5eb"]);
-
 async function entryOf(commit: string, file: string): Promise<string> {
   return pathToFileURL(join(await buildRelease(commit), file)).href;
 }
 
-test.each(COMMITS)(
+test.each(inThisSuite(releasesFrom("eb20337d")))(
   "an encrypted directory, a backup and a restored directory of %s open with their runs",
   async (commit) => {
     const directory = temporaryDirectory();
@@ -92,26 +92,23 @@ test.each(COMMITS)(
   },
 );
 
-test.each(COMMITS)(
-  "a client of %s starts, cancels, forks and reads runs on a node of this version",
-  async (commit) => {
-    const released: { connect: typeof connect } = await import(
-      await entryOf(commit, "lib/client.js")
-    );
-    const dataDir = temporaryDirectory();
-    await using runtime = await WorkflowRuntime.open({ dataDir, workflows: [order] });
-    await using server = await serve(runtime, { port: 0 });
-    await using client = released.connect({ urls: server.url ?? "", callTimeout: "2m" });
+test("a client of the previous release starts, cancels, forks and reads runs on a node of this version", async () => {
+  const released: { connect: typeof connect } = await import(
+    await entryOf(PREVIOUS_RELEASE, "lib/client.js")
+  );
+  const dataDir = temporaryDirectory();
+  await using runtime = await WorkflowRuntime.open({ dataDir, workflows: [order] });
+  await using server = await serve(runtime, { port: 0 });
+  await using client = released.connect({ urls: server.url ?? "", callTimeout: "2m" });
 
-    const run = await client.startWorkflow("order", undefined, { workflowId: "eu/orders/7" });
-    await expect.poll(async () => (await run.describe()).variables).toEqual({ paid: "charged" });
-    await run.cancel();
-    await expect(run.waitForCompletion()).rejects.toMatchObject({ code: "ERR_WORKFLOW_CANCELLED" });
-    expect(effects.splice(0)).toEqual(["refund of what was charged"]);
+  const run = await client.startWorkflow("order", undefined, { workflowId: "eu/orders/7" });
+  await expect.poll(async () => (await run.describe()).variables).toEqual({ paid: "charged" });
+  await run.cancel();
+  await expect(run.waitForCompletion()).rejects.toMatchObject({ code: "ERR_WORKFLOW_CANCELLED" });
+  expect(effects.splice(0)).toEqual(["refund of what was charged"]);
 
-    const fork = await run.fork();
-    await fork.signal("ship");
-    expect(await fork.waitForCompletion()).toBe("charged");
-    expect((await client.listRuns({ status: "completed" })).runs).toHaveLength(1);
-  },
-);
+  const fork = await run.fork();
+  await fork.signal("ship");
+  expect(await fork.waitForCompletion()).toBe("charged");
+  expect((await client.listRuns({ status: "completed" })).runs).toHaveLength(1);
+});

@@ -1,12 +1,11 @@
 /**
- * Three processes (node.mjs) that each run either a release or the current build, and the rolling
- * upgrade from one to the other.
+ * Three processes (node.mjs) that each run either a release or the current build, and the two
+ * ways from one to the other: a rolling upgrade, and a stop of all nodes.
  */
 
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
-import { existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterInfo } from "raftwork";
@@ -15,7 +14,9 @@ import { REPLAY_RULES } from "../../../../src/model/base/replay-rules.ts";
 import { parseRecording } from "../../../../src/model/runs/recorded-history.ts";
 import { temporaryDirectory } from "../../../support/processes/directories.ts";
 import { reservePorts } from "../../../support/processes/ports.ts";
-import { buildRelease, readsCompressed, root } from "./releases.ts";
+import { EVENTUALLY } from "../../../support/waiting.ts";
+import { buildRelease, root } from "./releases.ts";
+import { releasesFrom } from "./versions.ts";
 
 export const NODE_IDS: readonly string[] = ["amber", "birch", "cedar"];
 const POLL_MS = 20;
@@ -23,6 +24,17 @@ const POLL_MS = 20;
 const STOPPED = ["ERR_RUNTIME_CLOSED", "ERR_PROCESS_STOPPED"];
 
 type Build = "released" | "current";
+
+/** A log in PostgreSQL. */
+interface Database {
+  readonly url: string;
+  readonly archive?: boolean;
+  /**
+   * True if each node keeps its copy of the state in a directory, and continues from it. Otherwise
+   * every start reads a snapshot, and the leader writes them often.
+   */
+  readonly hasDirectories?: boolean;
+}
 
 interface CallError {
   readonly code?: string;
@@ -54,10 +66,9 @@ export class MixedCluster {
   /** Set when a node exits by itself or the test ends. Every later call throws it. */
   #failure: Error | null = null;
   #calls = 0;
-  /** The database that has the log, if one does. Its nodes keep no directory. */
-  #url: string | undefined;
-  /** True if the released nodes can open a compressed database. */
-  #readsCompressed = true;
+  #database: Database | undefined;
+  /** False if the released nodes would refuse the option `labels`. */
+  #hasLabels = true;
 
   private constructor(directory: string, release: string, ports: readonly number[]) {
     this.#directory = directory;
@@ -66,13 +77,12 @@ export class MixedCluster {
     this.executions = join(directory, "executions.txt");
   }
 
-  /**
-   * Starts three nodes of a release, with their log in the database `url` if that is given. They
-   * are killed when the test ends.
-   */
-  static async open(commit: string, url?: string): Promise<MixedCluster> {
-    const cluster = await MixedCluster.#open(await buildRelease(commit), url);
-    cluster.#readsCompressed = readsCompressed(commit);
+  /** Starts three nodes of a release. They are killed when the test ends. */
+  static async open(commit: string, database?: Database): Promise<MixedCluster> {
+    const cluster = await MixedCluster.#create(await buildRelease(commit));
+    cluster.#database = database;
+    cluster.#hasLabels = releasesFrom("eb20337d").includes(commit);
+    await cluster.startAll("released");
     return cluster;
   }
 
@@ -80,21 +90,26 @@ export class MixedCluster {
    * Starts three nodes for a deployment: both builds are this checkout, and only their workflows
    * differ.
    */
-  static ofDeployment(): Promise<MixedCluster> {
-    return MixedCluster.#open(root);
+  static async ofDeployment(): Promise<MixedCluster> {
+    const cluster = await MixedCluster.#create(root);
+    await cluster.startAll("released");
+    return cluster;
   }
 
-  static async #open(release: string, url?: string): Promise<MixedCluster> {
+  static async #create(release: string): Promise<MixedCluster> {
     const cluster = new MixedCluster(temporaryDirectory(), release, await reservePorts(3));
-    cluster.#url = url;
+    await writeFile(cluster.executions, "");
     onTestFailed(() => void process.stderr.write(cluster.#log.slice(-100).join("")));
     onTestFinished(async () => {
       cluster.#failure = new Error("the test has ended");
-      for (const nodeId of NODE_IDS) await cluster.#stop(nodeId, "SIGKILL");
+      await cluster.killAll();
     });
-    for (const nodeId of NODE_IDS) cluster.#start(nodeId, "released");
-    await cluster.leader();
     return cluster;
+  }
+
+  /** Ids of the running nodes. */
+  get running(): string[] {
+    return NODE_IDS.filter((nodeId) => this.#nodes.has(nodeId));
   }
 
   /** Ids of the running nodes of a build. */
@@ -102,14 +117,23 @@ export class MixedCluster {
     return NODE_IDS.filter((nodeId) => this.#nodes.get(nodeId)?.build === build);
   }
 
+  dataDirOf(nodeId: string): string {
+    return join(this.#directory, nodeId);
+  }
+
   /** Returns what a node's processes have logged. */
   outputOf(nodeId: string): string {
     return this.#log.filter((text) => text.startsWith(nodeId)).join("");
   }
 
+  /** Returns the lines of `executions`. */
+  async attempts(): Promise<string[]> {
+    return (await readFile(this.executions, "utf8")).split("\n").slice(0, -1);
+  }
+
   /** Returns the effects of a workflow id in the order of their first attempts. */
   async effectsOf(workflowId: string): Promise<string[]> {
-    const lines = new Set((await readFile(this.executions, "utf8")).split("\n"));
+    const lines = new Set(await this.attempts());
     return [...lines].flatMap((line) => {
       const [id, name = ""] = line.split(" ");
       return id === workflowId ? [name] : [];
@@ -147,16 +171,26 @@ export class MixedCluster {
     }
   }
 
-  /** Waits until all three nodes vote, are connected, and name the same leader. */
+  /** Waits until the running nodes vote, are connected, and name one of them as the leader. */
   async leader(): Promise<string> {
     for (; ; await delay(POLL_MS)) {
-      const infos = await Promise.all(NODE_IDS.map((id) => this.call<ClusterInfo>(id, "info")));
-      const leader = infos[0]?.leaderNodeId ?? null;
+      if (this.#failure !== null) throw this.#failure;
+      const { running } = this;
+      const infos = await Promise.all(running.map((id) => this.call<ClusterInfo>(id, "info")));
+      const leader = infos[0]?.leaderNodeId ?? "";
       const agrees = ({ leaderNodeId, members }: ClusterInfo): boolean =>
         leaderNodeId === leader &&
-        members.filter(({ role, isConnected }) => role === "voter" && isConnected).length === 3;
-      if (leader !== null && infos.every(agrees)) return leader;
+        running.every((id) =>
+          members.some((one) => one.nodeId === id && one.role === "voter" && one.isConnected),
+        );
+      if (running.includes(leader) && infos.every(agrees)) return leader;
     }
+  }
+
+  /** Moves leadership to a node. */
+  async lead(nodeId: string): Promise<void> {
+    while ((await this.leader()) !== nodeId)
+      await this.callWithRetry(nodeId, "transferLeadership", nodeId);
   }
 
   /**
@@ -164,20 +198,27 @@ export class MixedCluster {
    * again.
    */
   async replace(nodeId: string, build: Build, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
-    this.#log.push(`--- ${nodeId}: ${signal}, then the ${build} build\n`);
-    await this.#stop(nodeId, signal);
-    const mayCompress = existsSync(join(this.#directory, nodeId, "COMPRESS"));
-    if (mayCompress && !this.#readsCompressed && this.nodesOf("released").length > 0)
-      throw new Error(`${nodeId} would compress its database while it may still go back`);
-    this.#start(nodeId, build);
+    await this.stop(nodeId, signal);
+    this.start(nodeId, build);
     await this.leader();
   }
 
-  /** Kills all nodes, and then starts the current build in their place. */
-  async replaceAll(): Promise<void> {
-    for (const nodeId of NODE_IDS) await this.#stop(nodeId, "SIGKILL");
-    for (const nodeId of NODE_IDS) this.#start(nodeId, "current");
+  /** Kills all nodes at the same moment. */
+  async killAll(): Promise<void> {
+    await Promise.all(NODE_IDS.map((nodeId) => this.stop(nodeId, "SIGKILL")));
+  }
+
+  /** Starts all nodes, and waits until the cluster is complete. */
+  async startAll(build: Build): Promise<void> {
+    for (const nodeId of NODE_IDS) this.start(nodeId, build);
     await this.leader();
+  }
+
+  /** Kills all nodes, starts the current build in their place, and waits until it takes calls. */
+  async replaceAll(): Promise<void> {
+    await this.killAll();
+    await this.startAll("current");
+    await this.upgraded();
   }
 
   /**
@@ -191,7 +232,9 @@ export class MixedCluster {
     const stages = [
       () => this.replace(first, "current"),
       () => this.replace(leader, "current", "SIGKILL"),
-      () => this.#moveLeadershipFrom(last),
+      async () => {
+        if ((await this.leader()) === last) await this.lead(first);
+      },
       // The release opens a directory that the current build has written, and was killed in.
       () => this.replace(first, "released", "SIGKILL"),
       () => this.replace(first, "current"),
@@ -222,36 +265,83 @@ export class MixedCluster {
   }
 
   /**
-   * Restarts a released node until another node leads; the oldest release has no call that
-   * transfers leadership.
+   * Checks that the running nodes have the same runs, and the same bytes for each of their events.
+   * No run may be advancing.
    */
-  async #moveLeadershipFrom(nodeId: string): Promise<void> {
-    while ((await this.leader()) === nodeId) {
-      // With a log in PostgreSQL a node that stops is no member, so the last released one could not
-      // return.
-      if (this.#url === undefined) await this.replace(nodeId, "released");
-      else await this.callWithRetry(nodeId, "transferLeadership", this.nodesOf("current")[0]);
-    }
+  async checkHistories(): Promise<void> {
+    const [first = {}, ...others] = await Promise.all(
+      this.running.map((nodeId) => this.call<Record<string, string>>(nodeId, "histories")),
+    );
+    expect(first).not.toEqual({});
+    for (const other of others) expect(other).toEqual(first);
   }
 
-  #start(nodeId: string, build: Build): void {
+  /**
+   * Starts a node of the release, waits until it has failed, and returns its output. A node that
+   * must catch up first fails only after it has opened.
+   */
+  async startRefused(nodeId: string): Promise<string> {
+    const from = this.outputOf(nodeId).length;
+    const output = (): string => this.outputOf(nodeId).slice(from);
+    const child = this.#fork(nodeId, "released");
+    const closed = once(child, "close");
+    try {
+      await expect.poll(output, EVENTUALLY).toMatch(/ERR_JOIN_REFUSED|fatal error|^Node\.js v/m);
+    } finally {
+      child.kill("SIGKILL");
+      await closed;
+    }
+    return output();
+  }
+
+  /** Starts a node, and does not wait for it. */
+  start(nodeId: string, build: Build): void {
+    const child = this.#fork(nodeId, build);
+    const node: NodeProcess = { child, build, calls: new Map() };
+    this.#nodes.set(nodeId, node);
+    child.on("message", (reply: Reply) => node.calls.get(reply.id)?.(reply));
+    child.on("exit", (code, signal) => {
+      if (this.#nodes.get(nodeId) === node) {
+        this.#nodes.delete(nodeId);
+        this.#failure ??= new Error(`${nodeId} (${build}) exited by itself: ${code ?? signal}`);
+      }
+      for (const [id, resolve] of node.calls) resolve(stopped(id));
+    });
+  }
+
+  async stop(nodeId: string, signal: NodeJS.Signals): Promise<void> {
+    const node = this.#nodes.get(nodeId);
+    if (node === undefined) return;
+    this.#log.push(`--- ${nodeId}: ${signal}\n`);
+    this.#nodes.delete(nodeId);
+    node.child.kill(signal);
+    await once(node.child, "exit");
+  }
+
+  #fork(nodeId: string, build: Build): ChildProcess {
     if (this.#failure !== null) throw this.#failure;
+    this.#log.push(`--- ${nodeId}: starts the ${build} build\n`);
     const initialNodes = NODE_IDS.map((id, at) => ({
       nodeId: id,
       address: `127.0.0.1:${this.#ports[at]}`,
     }));
     const environment = build === "current" ? "production" : undefined;
-    const postgres = { url: this.#url, snapshotAfterBytes: 1024, environment };
+    const dataDir = this.dataDirOf(nodeId);
+    const { url, archive, hasDirectories } = this.#database ?? {};
+    const postgres = { url, environment, ...(archive && { archive }) };
+    const inDatabase = hasDirectories
+      ? { dataDir, postgres }
+      : { postgres: { ...postgres, snapshotAfterBytes: 1024 } };
     const embedded = {
-      dataDir: join(this.#directory, nodeId),
+      dataDir,
       listen: { host: "127.0.0.1", port: this.#ports[NODE_IDS.indexOf(nodeId)] },
       cluster: { initialNodes },
     };
     const options = {
       nodeId,
-      ...(this.#url === undefined ? embedded : { postgres }),
-      ...(build === "current" && { labels: [`rack-${nodeId}`] }),
-      // Releases have no such limit, and must replay graphs the same.
+      ...(url === undefined ? embedded : inDatabase),
+      ...((build === "current" || this.#hasLabels) && { labels: [`rack-${nodeId}`] }),
+      // Nodes with different limits must replay graphs the same.
       ...(build === "current" && { graphNodeConcurrency: 1 }),
     };
     const args = [
@@ -264,34 +354,17 @@ export class MixedCluster {
       ...process.env,
       RAFTWORK_RAFT_HOST: undefined,
       BUILD: build,
-      ...(this.#url && { TMPDIR: this.#directory }),
+      ...(url && { TMPDIR: this.#directory }),
     };
     const child = fork(join(root, "test/system/released/support/node.mjs"), args, {
       env,
       execArgv: [],
       silent: true,
     });
-    const node: NodeProcess = { child, build, calls: new Map() };
-    this.#nodes.set(nodeId, node);
     for (const output of [child.stdout, child.stderr]) {
       output?.on("data", (text) => this.#log.push(`${nodeId} (${build}): ${text}`));
     }
-    child.on("message", (reply: Reply) => node.calls.get(reply.id)?.(reply));
-    child.on("exit", (code, signal) => {
-      if (this.#nodes.get(nodeId) === node) {
-        this.#nodes.delete(nodeId);
-        this.#failure ??= new Error(`${nodeId} (${build}) exited by itself: ${code ?? signal}`);
-      }
-      for (const [id, resolve] of node.calls) resolve(stopped(id));
-    });
-  }
-
-  async #stop(nodeId: string, signal: NodeJS.Signals): Promise<void> {
-    const node = this.#nodes.get(nodeId);
-    if (node === undefined) return;
-    this.#nodes.delete(nodeId);
-    node.child.kill(signal);
-    await once(node.child, "exit");
+    return child;
   }
 }
 

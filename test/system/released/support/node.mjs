@@ -58,6 +58,25 @@ const effect = (ctx, name) => (step) =>
   appendFileSync(executions, `${ctx.workflowId} ${name} ${step.idempotencyKey}\n`);
 
 /**
+ * Packs a parcel for each signal, and sends them when it is told to. Under a release, the step
+ * `send` never returns, so it is in flight when the node is killed.
+ */
+const shipment = defineWorkflow({ name: "shipment", version: 1 }, async (ctx) => {
+  const parcels = await ctx.replicatedVar("parcels", 0);
+  while ((await ctx.waitForSignal("next")) === "parcel") {
+    await ctx.step("pack", effect(ctx, "pack"));
+    await ctx.sleep(1);
+    await parcels.set(parcels.value + 1);
+  }
+  await ctx.step("send", async (step) => {
+    const hangs = process.env.BUILD === "released";
+    effect(ctx, hangs ? "hang" : "send")(step);
+    if (hangs) await new Promise(() => {});
+  });
+  return parcels.value;
+});
+
+/**
  * A saga that counts its parcels in a variable, until it is told to end or fail, or is cancelled.
  */
 const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) => {
@@ -107,7 +126,7 @@ registerType?.({
   decode: (text) => new URLSearchParams(text),
 });
 
-/** Its step runs on an upgraded node, and returns an instance of a registered class. */
+/** Its step runs on the node with a label, and returns an instance of a registered class. */
 const typed = defineWorkflow({ name: "typed", version: 1 }, async (ctx, label) => {
   const make = (step) => {
     effect(ctx, "make")(step);
@@ -117,27 +136,6 @@ const typed = defineWorkflow({ name: "typed", version: 1 }, async (ctx, label) =
 });
 
 const tenant = defineWorkflow({ name: "tenant", version: 1 }, async (ctx) => ctx.metadata);
-
-/** Releases refuse the option, and replay the same call without it. */
-const landlord = defineWorkflow({ name: "landlord", version: 1 }, async (ctx) => {
-  await ctx.step("before", effect(ctx, "before"));
-  const options = process.env.BUILD === "current" ? { metadata: { tenant: "acme" } } : {};
-  return ctx.runChild(tenant, undefined, options);
-});
-
-/**
- * Returns the nodes of 60 parallel steps. Releases refuse `auto`, and replay the same steps without
- * it.
- */
-const spread = defineWorkflow({ name: "spread", version: 1 }, async (ctx) => {
-  const options = process.env.BUILD === "current" ? { runOn: "auto" } : {};
-  const compute = async ({ nodeId }) => {
-    await Promise.resolve();
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3);
-    return nodeId;
-  };
-  return Promise.all(Array.from({ length: 60 }, () => ctx.step("compute", compute, options)));
-});
 
 /** An entity whose bookings wait behind `hold`, which is decided by a signal. */
 const ledger = defineWorkflow({ name: "ledger", version: 1 }, async (ctx) => {
@@ -149,18 +147,6 @@ const ledger = defineWorkflow({ name: "ledger", version: 1 }, async (ctx) => {
   ctx.onSignal("book", { exclusive: true, handle });
   ctx.onUpdate("book", { exclusive: true, handle });
   await ctx.waitForSignal("close");
-});
-
-/** Runs out of attempts until the bank's file exists. Releases before 8cdeda75 refuse "park". */
-const bill = defineWorkflow({ name: "bill", version: 1 }, async (ctx) => {
-  const charge = (step) => {
-    effect(ctx, "charge")(step);
-    if (!existsSync(`${executions}.bank`)) throw new Error("the bank is down");
-  };
-  const whenExhausted = process.env.BUILD === "current" ? "park" : "pause";
-  await ctx.step("charge", charge, {
-    retry: { maximumAttempts: 2, initialInterval: 1, whenExhausted },
-  });
 });
 
 /** Parks until the bank's file exists. Needs 8cdeda75. */
@@ -184,13 +170,13 @@ const metered = defineWorkflow({ name: "metered", version: 1 }, async (ctx, queu
   await ctx.step("call", effect(ctx, "call"), { queue, queueKey });
 });
 
-/** Releases before 8cdeda75 have no `append`. */
+/** Needs 8cdeda75. */
 const diary = defineWorkflow({ name: "diary", version: 1 }, async (ctx) => {
   const notes = await ctx.replicatedVar("notes", []);
   ctx.onQuery("notes", () => notes.value);
   for (;;) {
     const note = await ctx.waitForSignal("note");
-    await (notes.append?.(note) ?? notes.update((all) => [...all, note]));
+    await notes.append(note);
   }
 });
 
@@ -206,9 +192,7 @@ const auction = defineWorkflow({ name: "auction", version: 1 }, async (ctx) => {
 
 /** Ends as soon as it has charged. */
 const checkout = defineWorkflow({ name: "checkout", version: 1 }, async (ctx) => {
-  const charged = ctx.step("charge", effect(ctx, "charge"));
-  ctx.onUpdate("book", { handle: async (_scoped, id) => charged.then(() => id) });
-  await charged;
+  await ctx.step("charge", effect(ctx, "charge"));
 });
 
 /** Each signal adds 6 to the sum, in three parallel nodes. */
@@ -250,16 +234,14 @@ const opened = WorkflowRuntime.open({
     transfer,
     report,
     owner,
+    shipment,
     order,
     rules,
     payout,
     typed,
     tenant,
-    landlord,
-    spread,
     ledger,
     checkout,
-    bill,
     invoice,
     metered,
     diary,
@@ -273,7 +255,7 @@ process.on("SIGTERM", () => {
   void opened.then((runtime) => runtime.close()).then(() => process.exit());
 });
 
-// The oldest release has no commands, and the handlers of the next one get no sender.
+// The oldest release has no commands.
 void opened.then((runtime) =>
   runtime.registerCommandHandler?.("sender", (_params, step) => step.senderNodeId),
 );
@@ -287,9 +269,6 @@ async function entities() {
   const guarded = defineWorkflow({ name: "guarded", version: 1, onFailure: alert }, async (ctx) =>
     ctx.waitForSignal("never"),
   );
-  const guardian = defineWorkflow({ name: "guardian", version: 1 }, async (ctx) => {
-    await ctx.startChild(guarded, undefined, { workflowId: "ward" });
-  });
   const updates = { book: update(z.number()) };
   const wallet = defineWorkflow({ name: "wallet", version: 1, updates }, async (ctx) => {
     let balance = 0;
@@ -302,8 +281,10 @@ async function entities() {
     });
     await ctx.waitForSignal("close");
   });
-  return [alert, guarded, guardian, wallet];
+  return [alert, guarded, wallet];
 }
+
+const importTesting = () => import(pathToFileURL(join(build, exports["./testing"].default)).href);
 
 let hasEntities = false;
 
@@ -319,8 +300,8 @@ const CALLS = {
     const signal = { name: "book", payload: signalId, signalId };
     await runtime.startWorkflow(ledger, undefined, { workflowId, signal });
   },
-  updateWithStart: (runtime, name, workflowId, updateId) =>
-    runtime.updateWithStart({ ledger, checkout }[name], { workflowId, updateId }, "book", updateId),
+  updateWithStart: (runtime, workflowId, updateId) =>
+    runtime.updateWithStart(ledger, { workflowId, updateId }, "book", updateId),
   acceptUpdate: async (runtime, workflowId, updateId) => {
     await runtime.getRun(workflowId).startUpdate("book", { input: updateId, updateId });
   },
@@ -328,10 +309,28 @@ const CALLS = {
     (await runtime.listRuns({ needsLook: true })).runs.map(
       (run) => `${run.workflowId} ${run.needsLook}`,
     ),
-  recordHistory: async (runtime, workflowId) => {
-    const testing = await import(pathToFileURL(join(build, exports["./testing"].default)).href);
-    return testing.recordHistory(runtime.getRun(workflowId).history());
+  recordHistory: async (runtime, workflowId) =>
+    (await importTesting()).recordHistory(runtime.getRun(workflowId).history()),
+  /** Returns the recorded history of every run. */
+  histories: async (runtime) => {
+    const { recordHistory } = await importTesting();
+    const histories = {};
+    let cursor;
+    do {
+      const page = await runtime.listRuns({}, { cursor });
+      for (const { workflowId, runNumber } of page.runs) {
+        const history = runtime.getRun(workflowId, { runNumber }).history();
+        histories[`${workflowId} ${runNumber}`] = await recordHistory(history);
+      }
+      cursor = page.nextCursor;
+    } while (cursor);
+    return histories;
   },
+  /** Returns the fields of each event that all releases show alike. */
+  events: (runtime, workflowId) =>
+    Array.fromAsync(runtime.getRun(workflowId).history(), ({ index, time, type, key }) =>
+      [index, time, type, key].join(" "),
+    ),
   appends: async (runtime, workflowId) => {
     let count = 0;
     for await (const { isAppend } of runtime.getRun(workflowId).history()) if (isAppend) count += 1;
@@ -345,9 +344,8 @@ const CALLS = {
     await runtime.startWorkflow(name, input, { workflowId });
   },
   startWith: (runtime, name, options) => runtime.runWorkflow(name, undefined, options),
-  signalInstance: (runtime, workflowId) =>
-    runtime.getRun(workflowId).signal("any", new URLSearchParams()),
   transferLeadership: (runtime, to) => runtime.cluster.transfer({ to }),
+  remove: (runtime, nodeId) => runtime.cluster.remove(nodeId),
   backup: (runtime, file) => runtime.backup(file),
   restore: (_runtime, file, dataDir) => WorkflowRuntime.restore(file, { dataDir }),
   fork: async (runtime, workflowId, choices) => {

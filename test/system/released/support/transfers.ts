@@ -2,7 +2,7 @@
  * Load for a MixedCluster: clients that transfer money between accounts, and the check that no
  * transfer was lost or doubled.
  */
-import { readFile } from "node:fs/promises";
+import { appendFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect } from "vitest";
 import { IS_FULL } from "../../../support/suite.ts";
@@ -72,11 +72,12 @@ export class Transfers {
         expect(bookings.toSorted(), `${account} on ${nodeId}`).toEqual(expected.toSorted());
       }
     }
-    // A step in flight at a restart may run again. A debit has completed once its credit starts.
-    const lines = (await readFile(cluster.executions, "utf8")).trimEnd().split("\n");
+    // A step in flight at a restart may run again. A debit has completed once its credit starts,
+    // and a credit once the client has the result.
     const seen = new Set<string>();
-    const repeated = lines.filter((line) => {
+    const repeated = (await cluster.attempts()).filter((line) => {
       seen.add(line);
+      if (line.endsWith(" credit")) return seen.has(line.replace("credit", "result"));
       return line.endsWith(" debit") && seen.has(line.replace("debit", "credit"));
     });
     expect(repeated, "completed steps that ran again").toEqual([]);
@@ -97,6 +98,7 @@ export class Transfers {
       await this.#cluster.callWithRetry(nodeId, "start", "transfer", id, { from, to, cents });
       // Not started again: an acknowledged run that is lost fails this call.
       expect(await this.#cluster.callWithRetry(nodeId, "run", id, "waitForCompletion")).toBe(cents);
+      await appendFile(this.#cluster.executions, `${id} result\n`);
       this.#completed[client] = (this.#completed[client] ?? 0) + 1;
     }
   }

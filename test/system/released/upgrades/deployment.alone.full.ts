@@ -13,20 +13,15 @@ test("a leader with the old code does not pay a run that waits for the new code'
     cluster.callWithRetry("amber", "run", id, "signal", name, null, { signalId: name });
   const completion = (id: string): Promise<unknown> =>
     cluster.callWithRetry("amber", "run", id, "waitForCompletion");
-  const lead = async (nodeId: string): Promise<void> => {
-    while ((await cluster.leader()) !== nodeId) {
-      await cluster.callWithRetry(nodeId, "transferLeadership", nodeId);
-    }
-  };
   for (const id of ["old", "new", "late"])
     await cluster.callWithRetry("amber", "start", "payout", id);
 
   await cluster.replace("amber", "current");
-  await lead("birch");
+  await cluster.lead("birch");
   await signal("old", "due");
   await completion("old");
 
-  await lead("amber");
+  await cluster.lead("amber");
   await signal("new", "due");
   await expect.poll(() => cluster.effectsOf("new")).toEqual(["check", "ask"]);
 

@@ -1,15 +1,16 @@
 /**
- * Goal: the PostgreSQL tables of a release keep working, and its nodes share them with this
- * version. Method: three real processes without directories, so that each start reads the newest
- * snapshot, as a role without special rights.
+ * Goal: the PostgreSQL tables of each release keep working, and nodes of the previous one share
+ * them with this version. Method: three real processes without directories, so that each start
+ * reads the newest snapshot, as a role without special rights.
  */
 import { WorkflowRuntime } from "raftwork";
 import { postgresLog } from "raftwork/postgres";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { PostgresServer, query } from "../../../support/processes/postgres.ts";
+import { expect, test } from "vitest";
+import { query } from "../../../support/processes/postgres.ts";
+import { databases } from "../support/databases.ts";
 import { MixedCluster } from "../support/mixed-cluster.ts";
-import { inThisSuite } from "../support/releases.ts";
 import { Transfers } from "../support/transfers.ts";
+import { PREVIOUS_RELEASE, releasesFrom } from "../support/versions.ts";
 
 const TIMEOUT_MS = 600_000;
 const POLL = { interval: 20, timeout: TIMEOUT_MS };
@@ -18,20 +19,7 @@ const POLL = { interval: 20, timeout: TIMEOUT_MS };
  */
 const HAS_OWN_SNAPSHOT = `select from raftwork.cluster join raftwork.snapshot parts on parts.id = snapshot and parts.term = cluster.term
   where (select min(idx) from raftwork.log) > 1`;
-const COMMITS = inThisSuite(["eb20337d", "19fd193e", "89263839", "8cdeda75", "208ca5eb"]);
-let server: PostgresServer;
-
-beforeAll(async () => {
-  server = await PostgresServer.start({ fsync: "off" });
-  await query(server.url(), "create user app");
-});
-afterAll(() => server[Symbol.asyncDispose]());
-
-async function createDatabase(): Promise<string> {
-  const url = await server.createDatabase();
-  await query(url, `grant create on database ${new URL(url).pathname.slice(1)} to app`);
-  return url.replace("test@", "app@");
-}
+const createDatabase = databases();
 
 /** Adds load until the leader has written a snapshot. */
 async function untilSnapshot(url: string, transfers: Transfers): Promise<void> {
@@ -39,14 +27,14 @@ async function untilSnapshot(url: string, transfers: Transfers): Promise<void> {
   while ((await query(url, HAS_OWN_SNAPSHOT)).length === 0);
 }
 
-test.each(COMMITS)(
+test.each(releasesFrom("eb20337d"))(
   "runs that were in the middle when all nodes of %s were killed end with this version",
   {
     timeout: TIMEOUT_MS,
   },
   async (commit) => {
     const url = await createDatabase();
-    const cluster = await MixedCluster.open(commit, url);
+    const cluster = await MixedCluster.open(commit, { url });
     const call = (...args: [string, ...unknown[]]) => cluster.callWithRetry("amber", ...args);
     await call("start", "order", "order");
     await call("run", "order", "signal", "next", "parcel", { signalId: "parcel" });
@@ -65,23 +53,19 @@ test.each(COMMITS)(
   },
 );
 
-test.each(COMMITS)(
-  "a cluster of %s upgrades node by node under load, and then has its environment",
-  {
-    timeout: TIMEOUT_MS,
-  },
-  async (commit) => {
-    const url = await createDatabase();
-    const cluster = await MixedCluster.open(commit, url);
-    const transfers = await Transfers.start(cluster);
-    await untilSnapshot(url, transfers);
-    // The rollback follows a stage with an upgraded leader, so the release reads a snapshot of this
-    // version.
-    await cluster.upgrade(() => untilSnapshot(url, transfers));
-    await transfers.stopAndCheck();
-    const log = postgresLog({ url, environment: "staging" });
-    await expect(WorkflowRuntime.open({ log, logLevel: "silent" })).rejects.toThrow(
-      'found "production"',
-    );
-  },
-);
+test("a cluster of the previous release upgrades node by node under load, and then has its environment", {
+  timeout: TIMEOUT_MS,
+}, async () => {
+  const url = await createDatabase();
+  const cluster = await MixedCluster.open(PREVIOUS_RELEASE, { url });
+  const transfers = await Transfers.start(cluster);
+  await untilSnapshot(url, transfers);
+  // The rollback follows a stage with an upgraded leader, so the release reads a snapshot of this
+  // version.
+  await cluster.upgrade(() => untilSnapshot(url, transfers));
+  await transfers.stopAndCheck();
+  const log = postgresLog({ url, environment: "staging" });
+  await expect(WorkflowRuntime.open({ log, logLevel: "silent" })).rejects.toThrow(
+    'found "production"',
+  );
+});
