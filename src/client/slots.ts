@@ -103,8 +103,7 @@ export class Slots {
         };
         let timer = scheduler.setTimeout(check, timeoutMs);
         const waiting = { ...request, call, seq: (this.#seq += 1) };
-        const queue = this.#waitingByLane.get(lane.key) ?? new Fifo();
-        this.#waitingByLane.set(lane.key, queue);
+        const queue = this.#waitingByLane.getOrInsertComputed(lane.key, () => new Fifo());
         for (const one of [queue, this.#waiting]) one.add(waiting);
         this.#admit();
         return { timedOut: Error, ended: () => scheduler.clearTimeout(timer) };

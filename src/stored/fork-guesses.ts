@@ -82,9 +82,7 @@ function nodesOf(
   if ((decoded.renewal?.done.length ?? 0) > 0) return () => [UNDOES_EARLIER];
   const keys = new Map<string, string[]>();
   for (const { key } of events.filter((event) => isEffect(event) && !event.key.includes("/"))) {
-    const known = keys.get(nameOf(key));
-    if (known === undefined) keys.set(nameOf(key), [key]);
-    else known.push(key);
+    keys.getOrInsert(nameOf(key), []).push(key);
   }
   return (name) => keys.get(name) ?? [];
 }

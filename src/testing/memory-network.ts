@@ -165,7 +165,7 @@ export class MemoryNetwork {
 
   /** Holds all messages to and from a host, as for a stopped process. Its timers keep running. */
   pause(host: string): void {
-    if (!this.#paused.has(host)) this.#paused.set(host, []);
+    this.#paused.getOrInsert(host, []);
   }
 
   /** Delivers all held messages, in order. */

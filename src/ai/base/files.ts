@@ -59,9 +59,9 @@ export async function withFiles(
   const load = async (url: URL, isUrlSupportedByModel: boolean) => {
     const file = { url, abortSignal, isUrlSupportedByModel };
     const key = `${isUrlSupportedByModel} ${url.href}`;
-    const found =
-      loaded.get(key) ?? (isUrlSupportedByModel ? download?.(file) : downloadFile(download, file));
-    loaded.set(key, found);
+    const found = loaded.getOrInsertComputed(key, () =>
+      isUrlSupportedByModel ? download?.(file) : downloadFile(download, file),
+    );
     return (await found) ?? null;
   };
   const downloader = { supported: options.supportedUrls, load };

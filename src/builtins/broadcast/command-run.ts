@@ -142,8 +142,7 @@ class NodeQueues {
   readonly #queues = new Map<string, Set<WaitingCommand>>();
 
   enter(nodeId: string): WaitingCommand {
-    const queue = this.#queues.get(nodeId) ?? new Set<WaitingCommand>();
-    this.#queues.set(nodeId, queue);
+    const queue = this.#queues.getOrInsertComputed(nodeId, () => new Set());
     const entry = new WaitingCommand(queue.size === 0);
     queue.add(entry);
     return entry;

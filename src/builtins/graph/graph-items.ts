@@ -237,11 +237,12 @@ export class ReadyItems {
   }
 
   #queueOf(nodeName: string): NodeQueue {
-    const found = this.#queues.get(nodeName);
-    if (found !== undefined) return found;
-    const queue = { rules: this.#rulesOf(nodeName), items: [], running: 0, refusedAt: -1 };
-    this.#queues.set(nodeName, queue);
-    return queue;
+    return this.#queues.getOrInsertComputed(nodeName, () => ({
+      rules: this.#rulesOf(nodeName),
+      items: [],
+      running: 0,
+      refusedAt: -1,
+    }));
   }
 }
 

@@ -306,8 +306,8 @@ export type Edges = Map<string, Map<string, number>>;
 
 /** Counts executions of `to` that followed `from`. */
 export function countEdge(edges: Edges, from: string, to: string, count = 1): void {
-  const tos = edges.get(from) ?? new Map<string, number>();
-  edges.set(from, tos.set(to, (tos.get(to) ?? 0) + count));
+  const tos = edges.getOrInsertComputed(from, () => new Map());
+  tos.set(to, (tos.get(to) ?? 0) + count);
 }
 
 /**
@@ -331,9 +331,7 @@ function allEdges({ edges, items, joins }: Reported, isRunning: boolean): Edges 
 function drawingOf(edges: Edges): string {
   const ids = new Map<string, string>();
   const idOf = (name: string): string => {
-    const id = ids.get(name) ?? `n${ids.size}`;
-    ids.set(name, id);
-    return id;
+    return ids.getOrInsertComputed(name, () => `n${ids.size}`);
   };
   const arrows = [...edges].flatMap(([from, tos]) =>
     [...tos].map(([to, count]) => {

@@ -92,10 +92,10 @@ function gapEnd(expression: string, shown: number, timeZone: string): number {
  */
 export function offsetAt(time: number, timeZone: string): number {
   if (timeZone === "UTC") return 0;
-  const format =
-    offsetFormats.get(timeZone) ??
-    new Intl.DateTimeFormat("en", { timeZone, timeZoneName: "longOffset" });
-  offsetFormats.set(timeZone, format);
+  const format = offsetFormats.getOrInsertComputed(
+    timeZone,
+    () => new Intl.DateTimeFormat("en", { timeZone, timeZoneName: "longOffset" }),
+  );
   const [, sign, hours = 0, minutes = 0, seconds = 0] =
     /GMT([+-])(\d+):(\d+)(?::(\d+))?/.exec(format.format(time)) ?? [];
   const ms = ((Number(hours) * 60 + Number(minutes)) * 60 + Number(seconds)) * 1000;

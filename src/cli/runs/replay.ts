@@ -156,8 +156,12 @@ class Report {
     // Runs in different iterations of a loop have the same problem.
     const problem = reason.replaceAll(/#\d+/g, "");
     const key = JSON.stringify([outcome, workflowName, workflowVersion, location, problem]);
-    const finding = this.#findings.get(key) ?? { first: result, ids: [], count: 0, times: null };
-    this.#findings.set(key, finding);
+    const finding = this.#findings.getOrInsertComputed(key, () => ({
+      first: result,
+      ids: [],
+      count: 0,
+      times: null,
+    }));
     finding.count += 1;
     finding.times = withTime(finding.times, result.divergedAt);
     if (finding.ids.length <= NAMED_MAX) finding.ids.push(result.file ?? result.workflowId);

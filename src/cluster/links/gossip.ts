@@ -162,8 +162,7 @@ export class Gossip {
   }
 
   #foundForeign(address: string, otherClusterId: string): void {
-    const since = this.#foreignSince.get(address) ?? this.#rounds;
-    this.#foreignSince.set(address, since);
+    const since = this.#foreignSince.getOrInsert(address, this.#rounds);
     if (this.#rounds - since < FOREIGN_ROUNDS) return;
     const text =
       "discovery finds another cluster, with its own runs: give each its own discovery, or let the runs of one end and give its nodes new data directories";

@@ -36,9 +36,7 @@ export class ReplicaMap {
     for (const message of messages) {
       const nodeId = this.nodeIdOf(message.to);
       if (nodeId === null) continue;
-      const list = byNode.get(nodeId);
-      if (list === undefined) byNode.set(nodeId, [{ group, message }]);
-      else list.push({ group, message });
+      byNode.getOrInsert(nodeId, []).push({ group, message });
     }
     return byNode;
   }

@@ -174,8 +174,7 @@ export class SleepingRuns {
       if (guard.suspicionOf(run) !== null) suspected.add(versionOf(run));
       if (!isRecordedAsSuspended(run) || isBuiltIn(run.workflowName)) continue;
       const version = versionOf(run);
-      if (!byVersion.has(version)) byVersion.set(version, []);
-      byVersion.get(version)?.push(run);
+      byVersion.getOrInsert(version, []).push(run);
     }
     const bytesMax = (settings.maxResidentBytes ?? Infinity) / 2;
     const fits = (run: ActiveRun): boolean => run.historyBytes <= bytesMax && slots.isAsleep(run);

@@ -162,9 +162,7 @@ export class WakeQueue {
 
   #laneOf(slot: RunSlot, reason: WakeReason): Lane {
     const key = laneKey(slot, reason);
-    const lane = this.#lanes.get(key) ?? new Lane(reason);
-    this.#lanes.set(key, lane);
-    return lane;
+    return this.#lanes.getOrInsertComputed(key, () => new Lane(reason));
   }
 
   /** Empties all lanes, or only the `backlog` ones, which a new leader fills again in order. */

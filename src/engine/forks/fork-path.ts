@@ -69,9 +69,7 @@ function swappable(events: readonly EventSummary[], kept: Set<EventSummary>): st
   const baseOf = ({ key }: EventSummary): string => key.slice(0, key.lastIndexOf("#"));
   const namesakes = new Map<string, EventSummary[]>();
   for (const call of calls) {
-    const group = namesakes.get(baseOf(call));
-    if (group === undefined) namesakes.set(baseOf(call), [call]);
-    else group.push(call);
+    namesakes.getOrInsert(baseOf(call), []).push(call);
   }
   const raced = racedAt(calls, kept);
   for (const group of namesakes.values()) {

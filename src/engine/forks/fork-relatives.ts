@@ -58,7 +58,7 @@ export async function relativesOf(
   if (from !== null) return [];
   const newest = new Map<string, number>();
   const note = (id: string): void => {
-    if (!newest.has(id)) newest.set(id, parts.applyLoop.machine.findRun(id)?.runNumber ?? 0);
+    newest.getOrInsertComputed(id, () => parts.applyLoop.machine.findRun(id)?.runNumber ?? 0);
   };
   if ((workflowId ?? run.workflowId) === run.workflowId) {
     note(run.workflowId);

@@ -37,8 +37,7 @@ export function undoneSagas(events: readonly EventSummary[]): UndoneSaga[] {
   const sagas = new Map<string, UndoneSaga>();
   for (const event of events.filter(isCompensation)) {
     const path = sagaOf(event);
-    const saga = sagas.get(path) ?? { path, compensations: [], own: [] };
-    sagas.set(path, saga);
+    const saga = sagas.getOrInsertComputed(path, () => ({ path, compensations: [], own: [] }));
     saga.compensations.push(event);
   }
   for (const event of events) {

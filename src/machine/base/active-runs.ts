@@ -448,8 +448,7 @@ export class ActiveRuns {
     // and looking it up.
     if (newest !== null && newest.name === name && newest.version === version) return newest;
     const key = `${version} ${name}`;
-    const workflow = this.#workflows.get(key) ?? { name, version, runs: 0 };
-    this.#workflows.set(key, workflow);
+    const workflow = this.#workflows.getOrInsertComputed(key, () => ({ name, version, runs: 0 }));
     this.#newestWorkflow = workflow;
     return workflow;
   }

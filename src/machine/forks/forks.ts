@@ -341,8 +341,7 @@ class Fork {
     const changes = this.#changes;
     if (command.type === "Cancel") run.cancelled();
     else if (command.type === "StepAttemptFailed") {
-      if (waiting.get(command.key)?.push(command) === undefined)
-        waiting.set(command.key, [command]);
+      waiting.getOrInsert(command.key, []).push(command);
     } else if (command.type === "Checkpoint") waiting.delete(command.key);
     else if (command.type === "AttributesSet") changeAttributes(run, command, changes);
     else if (command.type === "PromiseSettled") keepSettled(run, command.key, changes);

@@ -149,12 +149,11 @@ export class RunIndex {
     const { workflowName, workflowVersion, status, startedAt: start } = run;
     const end = run.closedAt ?? start;
     const key = `${status} ${workflowVersion} ${workflowName}`;
-    let part = this.#kinds.get(key);
-    if (part === undefined) {
-      const kind = { workflowName, workflowVersion, status };
-      part = { kind, blocks: [{ starts: [], ends: [], span: null }], runs: 0 };
-      this.#kinds.set(key, part);
-    }
+    const part = this.#kinds.getOrInsertComputed(key, () => ({
+      kind: { workflowName, workflowVersion, status },
+      blocks: [{ starts: [], ends: [], span: null }],
+      runs: 0,
+    }));
     part.runs += change;
     const { blocks } = part;
     const position = blockAt(blocks, start, end);

@@ -212,8 +212,7 @@ export class Connection {
     // A pooler announces a process id of its own.
     this.#isDirect ??= (await this.serverPid()) === this.client.processID;
     if (!this.#isDirect) return this.#send({ text, values });
-    const name = this.#names.get(text) ?? `raftwork_${randomUUID().slice(-12)}`;
-    this.#names.set(text, name);
+    const name = this.#names.getOrInsertComputed(text, () => `raftwork_${randomUUID().slice(-12)}`);
     this.#preparedUses += 1;
     const isPlanOld = this.#preparedUses % USES_PER_PLAN === 0;
     return this.#send({ text, values, name }, isPlanOld ? DISCARD_PLANS : undefined);

@@ -12,7 +12,5 @@ export function bounded<T>(all: Map<string, T>, name: string, make: () => T): T 
   const known = all.get(name);
   if (known !== undefined) return known;
   const key = all.size < NAMES_MAX ? name : OTHER;
-  const value = all.get(key) ?? make();
-  all.set(key, value);
-  return value;
+  return all.getOrInsertComputed(key, make);
 }

@@ -25,8 +25,7 @@ const cached = new Map<string, { readonly map: SourceMap; readonly base: URL } |
 /** Returns the source of a position in a local JavaScript file; null if there is no map for it. */
 export function originalPosition({ location: path, line, column }: Position): Position | null {
   if (!/\.[cm]?js$/.test(path)) return null;
-  if (!cached.has(path)) cached.set(path, readMap(pathToFileURL(path)));
-  const found = cached.get(path);
+  const found = cached.getOrInsertComputed(path, () => readMap(pathToFileURL(path)));
   const [oldest = path] = cached.keys();
   if (cached.size > CACHED_MAX) cached.delete(oldest);
   if (!found) return null;

@@ -326,7 +326,7 @@ function addTo(
 ): void {
   const { step, error, place, key } = keyOf(origin, areHidden);
   const at = origin.closedAt ?? 0;
-  const group = groups.get(key) ?? {
+  const group = groups.getOrInsertComputed(key, () => ({
     key,
     place,
     first: origin,
@@ -337,8 +337,7 @@ function addTo(
     parents: 0,
     firstFailedAt: at,
     lastFailedAt: at,
-  };
-  groups.set(key, group);
+  }));
   group.runs.push(run);
   if (run !== origin) group.parents += 1;
   if (origin.startedAt > group.newest.startedAt) group.newest = origin;

@@ -27,8 +27,7 @@ export async function countEnded(node: ServedNode): Promise<EndedCounts> {
   const byVersion = new Map<string, { completed: number; failed: number }>();
   for (const [kind, runs] of index.count({ ...ended, period: { from: since, to: Infinity } })) {
     const key = `${kind.workflowName}@${kind.workflowVersion}`;
-    const counts = byVersion.get(key) ?? { completed: 0, failed: 0 };
-    byVersion.set(key, counts);
+    const counts = byVersion.getOrInsertComputed(key, () => ({ completed: 0, failed: 0 }));
     counts[kind.status === "completed" ? "completed" : "failed"] += runs;
   }
   return { since, byVersion };

@@ -685,11 +685,10 @@ class HttpTimes {
   /** Records a request and its duration. */
   add({ route, code }: AnsweredRequest, tookMs: number): void {
     const key = `${code} ${route}`;
-    const known = this.#times.get(key) ?? {
+    const known = this.#times.getOrInsertComputed(key, () => ({
       labels: { route, code },
       took: new Distribution(SECONDS),
-    };
-    this.#times.set(key, known);
+    }));
     known.took.add(tookMs);
   }
 

@@ -97,9 +97,7 @@ export class RunChart implements RunVisitor {
 
   #countsAt(time: number): Counts {
     const start = this.#floor(time);
-    const counts = this.#counts.get(start) ?? { started: 0, completed: 0, failed: 0 };
-    this.#counts.set(start, counts);
-    return counts;
+    return this.#counts.getOrInsertComputed(start, () => ({ started: 0, completed: 0, failed: 0 }));
   }
 
   #floor(time: number): number {

@@ -111,11 +111,10 @@ export class WorkflowFigures {
     const sums = new Map<string, StepTally>();
     for (const { steps } of this.#halves(workflowName)) {
       for (const [name, { attempts, failed, totalMs }] of steps) {
-        const sum = sums.get(name) ?? noAttempts();
+        const sum = sums.getOrInsertComputed(name, noAttempts);
         sum.attempts += attempts;
         sum.failed += failed;
         sum.totalMs += totalMs;
-        sums.set(name, sum);
       }
     }
     return [...sums]

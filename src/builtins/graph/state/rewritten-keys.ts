@@ -32,8 +32,7 @@ export class RewrittenKeys {
       ...written.filter(([key]) => !this.#reducers.has(key)),
     ];
     return stored.flatMap(([key, value]) => {
-      const watch = this.#watches.get(key) ?? new GrowthWatch(this.#bytesMax);
-      this.#watches.set(key, watch);
+      const watch = this.#watches.getOrInsertComputed(key, () => new GrowthWatch(this.#bytesMax));
       return watch.isTooCostly(sizeOf(value)) ? key : [];
     });
   }

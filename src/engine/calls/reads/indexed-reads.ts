@@ -31,9 +31,7 @@ const loads = new WeakMap<Machine, Promise<RunIndex>>();
  * @throws {StorageCorruptedError}
  */
 export function loadIndex(machine: Machine, state: StateReader): Promise<RunIndex> {
-  const loading = loads.get(machine) ?? load(machine, state);
-  loads.set(machine, loading);
-  return loading;
+  return loads.getOrInsertComputed(machine, () => load(machine, state));
 }
 
 async function load(machine: Machine, state: StateReader): Promise<RunIndex> {

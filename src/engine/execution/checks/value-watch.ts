@@ -107,8 +107,9 @@ export class ValueWatch {
    */
   static of(executor: WatchedRun): ValueWatch | null {
     if (executor.owner.foundMistake === undefined) return null;
-    const budget = budgets.get(executor.steps) ?? { fields: WORKFLOW_FIELDS_MAX };
-    budgets.set(executor.steps, budget);
+    const budget = budgets.getOrInsertComputed(executor.steps, () => ({
+      fields: WORKFLOW_FIELDS_MAX,
+    }));
     return budget.fields > 0 ? new ValueWatch(executor, budget) : null;
   }
 
@@ -146,8 +147,7 @@ export class ValueWatch {
   delivered(): void {
     const { consumedThrough, run } = this.#executor;
     if (this.#changes.length > 0 && this.#pendingSteps().length === 0) {
-      const known = returned.get(run) ?? [];
-      returned.set(run, known);
+      const known = returned.getOrInsert(run, []);
       for (const change of this.#changes.splice(0)) {
         if (!change.isReturned) this.#warn(change, change.written[0]?.[0]);
         // Watch for a read only if no other event came between the change and this result. In the

@@ -428,9 +428,7 @@ export class Patches {
    */
   #answer(key: string, given: Answer): Answer {
     this.#open.delete(key);
-    const answer = this.#answers.get(key) ?? given;
-    this.#answers.set(key, answer);
-    return answer;
+    return this.#answers.getOrInsert(key, given);
   }
 }
 

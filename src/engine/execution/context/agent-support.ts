@@ -44,9 +44,7 @@ export class AgentSupport {
 
   /** Returns the support of an executor, and creates it on first use. */
   static of(executor: ContextHost): AgentSupport {
-    const support = byExecutor.get(executor) ?? new AgentSupport(executor);
-    byExecutor.set(executor, support);
-    return support;
+    return byExecutor.getOrInsertComputed(executor, () => new AgentSupport(executor));
   }
 
   get rules(): ReplayRules {

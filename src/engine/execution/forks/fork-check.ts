@@ -441,5 +441,5 @@ function counterOf(key: string): string {
 }
 
 function addTo(sets: Map<string, Set<OldCall>>, key: string, call: OldCall): void {
-  sets.set(key, (sets.get(key) ?? new Set()).add(call));
+  sets.getOrInsertComputed(key, () => new Set()).add(call);
 }

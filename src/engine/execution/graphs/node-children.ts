@@ -300,7 +300,7 @@ function turnsByLevel(calls: readonly (readonly [at: string, turn: number])[]): 
   const turns: TurnsByLevel = new Map();
   for (const [at, turn] of calls) {
     for (const [path, name] of levelsOf(at))
-      turns.set(path, (turns.get(path) ?? new Map<string, number>()).set(name, turn));
+      turns.getOrInsertComputed(path, () => new Map()).set(name, turn);
   }
   return turns;
 }
@@ -318,7 +318,7 @@ function callsBeside({ at }: NodeChild, turns: TurnsByLevel): { turn: number; is
 }
 
 function addTo(groups: Map<string, Set<NodeChild>>, key: string, child: NodeChild): void {
-  groups.set(key, (groups.get(key) ?? new Set<NodeChild>()).add(child));
+  groups.getOrInsertComputed(key, () => new Set()).add(child);
 }
 
 const REFUSED_FIELD = "the retry's option children";

@@ -392,8 +392,7 @@ export class RunCleanUp extends CleanUp {
   assigned(): Promise<void> | null {
     const last = this.lastAssignment;
     if (last === null) return null;
-    const wakes = this.#wakes.get(last) ?? [];
-    this.#wakes.set(last, wakes);
+    const wakes = this.#wakes.getOrInsert(last, []);
     return new Promise((resolve) => wakes.push(resolve));
   }
 

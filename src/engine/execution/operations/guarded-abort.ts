@@ -23,11 +23,7 @@ export function guardedController(failed: ListenerFailed): AbortController {
   const wrappers = new WeakMap<object, (event: Event) => void>();
   const wrapped = (listener: Listener): Listener => {
     if (!isListener(listener)) return listener;
-    const known = wrappers.get(listener);
-    if (known !== undefined) return known;
-    const wrapper = guarded(listener, failed);
-    wrappers.set(listener, wrapper);
-    return wrapper;
+    return wrappers.getOrInsertComputed(listener, () => guarded(listener, failed));
   };
   // `onabort` needs no wrapper of its own, because its setter calls `addEventListener`.
   for (const name of ["addEventListener", "removeEventListener"] as const) {

@@ -206,8 +206,10 @@ const TRACKED: object = Object.create(Promise.prototype, {
 }) as object;
 
 function nativeCallbackOf(reaction: object, isRead: boolean): NativeCallback {
-  const found = nativeCallbacks.get(reaction) ?? { isCalled: false, isFromUserCode: false };
-  nativeCallbacks.set(reaction, found);
+  const found = nativeCallbacks.getOrInsertComputed(reaction, () => ({
+    isCalled: false,
+    isFromUserCode: false,
+  }));
   if (!isRead) found.isFromUserCode = true;
   return found;
 }

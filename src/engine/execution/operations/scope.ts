@@ -400,11 +400,7 @@ export class Scope {
 
   #endedOf(name: string): EndedScopes {
     this.#ended ??= new Map();
-    const known = this.#ended.get(name);
-    if (known !== undefined) return known;
-    const ended = new EndedScopes();
-    this.#ended.set(name, ended);
-    return ended;
+    return this.#ended.getOrInsertComputed(name, () => new EndedScopes());
   }
 
   #maybeRemember(): void {

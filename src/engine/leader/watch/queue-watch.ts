@@ -168,8 +168,9 @@ export class QueueWatch {
     const add = (id: string, holder: Holder, queue: string, concurrency?: number): void => {
       if (concurrency === undefined) return;
       const isAwaited = !(holder instanceof StepPlacement);
-      if (!limits.has(id)) limits.set(id, { queue, concurrency, holders: [], isAwaited });
-      limits.get(id)?.holders.push(holder);
+      limits
+        .getOrInsertComputed(id, () => ({ queue, concurrency, holders: [], isAwaited }))
+        .holders.push(holder);
     };
     for (const [step] of dispatcher.workers.queuedSteps()) {
       // The steps with capacity come first.

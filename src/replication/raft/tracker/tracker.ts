@@ -143,7 +143,7 @@ export class Tracker {
 
   /** Records a vote. A second one from the same peer is ignored. */
   recordVote(id: PeerId, granted: boolean): void {
-    if (!this.#votes.has(id)) this.#votes.set(id, granted);
+    this.#votes.getOrInsert(id, granted);
   }
 
   /** Whether a vote of peer `id` is recorded. */

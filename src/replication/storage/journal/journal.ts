@@ -290,9 +290,8 @@ export class JournalPins {
 
   /** Records that a file holds entries of a group up to `index`. */
   add(file: number, { group, index }: Pin): void {
-    const pins = this.#files.get(file) ?? new Map<number, number>();
+    const pins = this.#files.getOrInsertComputed(file, () => new Map());
     pins.set(group, Math.max(index, pins.get(group) ?? 0));
-    this.#files.set(file, pins);
   }
 
   /** Unpins all earlier entries of a group, because its log restarts. */

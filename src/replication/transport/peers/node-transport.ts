@@ -315,9 +315,7 @@ export class NodeTransport implements Transport {
 
   #reportDropped(nodeId: string, group: number | null): void {
     if (this.#closing !== null) return;
-    const groups = this.#dropped.get(nodeId);
-    if (groups === undefined) this.#dropped.set(nodeId, new Set([group]));
-    else groups.add(group);
+    this.#dropped.getOrInsertComputed(nodeId, () => new Set()).add(group);
     this.#droppedHandle ??= this.#common.scheduler.setImmediate(() => {
       this.#droppedHandle = null;
       const dropped = [...this.#dropped];

@@ -79,11 +79,11 @@ function workflowsOf(
   const { group, registry, nodeId } = node.core;
   const found = new Map<string, Map<number, FoundVersion>>();
   const versionOf = (name: string, version: number): FoundVersion => {
-    const versions = found.get(name) ?? new Map<number, FoundVersion>();
-    found.set(name, versions);
-    const one = versions.get(version) ?? { nodeIds: new Set<string>(), activeRuns: 0 };
-    versions.set(version, one);
-    return one;
+    const versions = found.getOrInsertComputed(name, () => new Map());
+    return versions.getOrInsertComputed(version, () => ({
+      nodeIds: new Set<string>(),
+      activeRuns: 0,
+    }));
   };
   const others = group.members().members.filter((member) => member.nodeId !== nodeId);
   const published = [
