@@ -62,6 +62,7 @@ test.each([
   { query: "attribute=total<=200", says: '\\"total<=200\\"' },
   { query: "attribute=customer!=c-7", says: '\\"customer!=c-7\\"' },
   { query: "attribute=!hold=true", says: '\\"!hold=true\\"' },
+  { query: "attribute=due>=2030-02-31", says: '\\"2030-02-31\\"' },
   { query: "by=customer", says: "attribute:name" },
   { query: "status=failed&status=running", says: "status" },
 ])("$query is refused with a reason", async ({ query, says }) => {
