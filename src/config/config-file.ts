@@ -1,6 +1,7 @@
 /**
  * Reads a configuration file: YAML, JSON, or a module. JSON may have comments.
  */
+
 import { readFile } from "node:fs/promises";
 import { basename, extname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -15,6 +16,7 @@ import {
   visit,
 } from "yaml";
 import { describeValue } from "../api/options.ts";
+import { errorMessage } from "../errors/base.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { importModule } from "../util/system/import-module.cjs";
 import { yamlText } from "../util/text/file-text.ts";
@@ -134,7 +136,7 @@ function valuesOf(document: Document, name: string): Record<string, unknown> {
   try {
     return document.toJS() as Record<string, unknown>;
   } catch (cause) {
-    const found = cause instanceof Error ? cause.message : String(cause);
+    const found = errorMessage(cause);
     return refuse(name, { expected: "YAML or JSON", found, cause });
   }
 }

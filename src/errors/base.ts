@@ -41,6 +41,13 @@ Object.defineProperty(RaftworkError, Symbol.hasInstance, {
 });
 
 /**
+ * Returns the message of a thrown value, also if it is an error of another realm, as under Jest.
+ */
+export function errorMessage(thrown: unknown): string {
+  return Error.isError(thrown) ? thrown.message : String(thrown);
+}
+
+/**
  * Returns the message of a thrown value as a suffix for another message; "" if it has none or
  * cannot be read.
  */

@@ -1,5 +1,10 @@
 /** Errors of the data directory, of snapshots and of stored bytes. */
-import { type InvalidValue, RaftworkError, type RaftworkErrorOptions } from "./base.ts";
+import {
+  errorMessage,
+  type InvalidValue,
+  RaftworkError,
+  type RaftworkErrorOptions,
+} from "./base.ts";
 
 /**
  * Bytes from a disk, another node or a client are not in the expected format. `field` names the
@@ -26,7 +31,7 @@ export class CommandRefusedError extends RaftworkError {
 
   constructor({ cause }: { cause: unknown }) {
     super(
-      `A command was not written to the log, because no node could read it (${cause instanceof Error ? cause.message : String(cause)}). ` +
+      `A command was not written to the log, because no node could read it (${errorMessage(cause)}). ` +
         "This is a bug in Raftwork; please report it",
       { cause },
     );
@@ -174,7 +179,7 @@ export class BackupFailedError extends RaftworkError {
 
   constructor({ operation, cause }: { operation: string; cause: unknown }) {
     let first = cause;
-    while (first instanceof Error && first.cause instanceof Error) first = first.cause;
+    while (Error.isError(first) && Error.isError(first.cause)) first = first.cause;
     super(`Cannot ${operation}: ${String(first)}`, { cause });
   }
 }

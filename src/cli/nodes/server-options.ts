@@ -2,9 +2,11 @@
  * Converts the server configuration, which names files, to `serve` options, which hold their
  * contents.
  */
+
 import { readFile } from "node:fs/promises";
 import { describeValue } from "../../api/options.ts";
 import type { ServerConfig } from "../../config/index.ts";
+import { errorMessage } from "../../errors/base.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
 import { checkServeOptions, type ServeOptions } from "../../server/access/serve-options.ts";
 import { fileText } from "../../util/text/file-text.ts";
@@ -40,7 +42,7 @@ async function loadTls({
       throw new InvalidArgumentError({ field, message });
     }
     const bytes = await readFile(path).catch((error: unknown) => {
-      const found = error instanceof Error ? error.message : String(error);
+      const found = errorMessage(error);
       throw new InvalidArgumentError({ field, expected: "a readable file", found });
     });
     return fileText(bytes, `${field} (${path})`);

@@ -23,7 +23,7 @@ export async function init(directory: string, flags: InitFlags): Promise<void> {
     checkFree(directory, [...Object.keys(texts), tarballPath()]);
     await writeAll(directory, { ...texts, [tarballPath()]: await packOwnPackage() });
   } catch (error) {
-    if (!(error instanceof Error && "syscall" in error)) throw error;
+    if (!(Error.isError(error) && "syscall" in error)) throw error;
     throw new CommandError(
       `Cannot create a project in ${directory}: ${error.message}`,
       EXIT.failed,

@@ -6,6 +6,7 @@
  * AddressBook holds the addresses, MissingMembers warns about unreachable members, and PeersFile
  * stores the addresses across restarts.
  */
+import { errorMessage } from "../../errors/base.ts";
 import { PeerUnreachableError } from "../../errors/index.ts";
 import { nameProblem } from "../../model/base/names.ts";
 import type { HintFile } from "../../replication/storage/table/key-value-store.ts";
@@ -409,7 +410,7 @@ interface MissingMember {
 /** Returns why a call to an address failed, without naming the address. */
 export function reasonOf(error: unknown): string {
   const reason = error instanceof PeerUnreachableError ? (error.cause ?? error) : error;
-  return reason instanceof Error ? reason.message : String(reason);
+  return errorMessage(reason);
 }
 
 /** A member that is unreachable for this long is logged once, in ms. A restart takes less. */

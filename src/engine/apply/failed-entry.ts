@@ -30,7 +30,7 @@ export function isApplyBug(error: unknown): error is Error {
   if (error instanceof RaftworkError) {
     return !LOCAL_CODES.test(error.code) || error.cause instanceof MalformedBytesError;
   }
-  return error instanceof Error && !("code" in error && String(error.code).startsWith("LEVEL_"));
+  return Error.isError(error) && !("code" in error && String(error.code).startsWith("LEVEL_"));
 }
 
 /**

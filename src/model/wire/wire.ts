@@ -4,6 +4,7 @@
  *
  * The generated decoders return bytes as views into the frame, and numbers that may be unsafe.
  */
+import { errorMessage } from "../../errors/base.ts";
 import { MalformedBytesError } from "../../errors/index.ts";
 import { ID_BYTES, NAME_BYTES_MAX } from "../base/limits.ts";
 import { nameProblem } from "../base/names.ts";
@@ -120,6 +121,6 @@ export function decodeWith<T>(field: string, decode: () => T): T {
 /** Reports the error of a generated decoder. @throws {MalformedBytesError} always. */
 export function undecodable(field: string, cause: unknown): never {
   if (cause instanceof MalformedBytesError) throw cause;
-  const found = cause instanceof Error ? cause.message : String(cause);
+  const found = errorMessage(cause);
   throw new MalformedBytesError({ field, expected: "well-formed protobuf", found }, { cause });
 }

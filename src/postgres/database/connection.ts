@@ -6,10 +6,12 @@
  * statement. No cancel request is sent, because that would end a commit's wait for the synchronous
  * standby and make the commit visible.
  */
+
 import { randomUUID } from "node:crypto";
 import type { Socket } from "node:net";
 import type * as Pg from "pg";
 import { unrecorded } from "../../engine/execution/base/tracing.ts";
+import { errorMessage } from "../../errors/base.ts";
 import { invariant } from "../../util/base/assert.ts";
 import type { Logger } from "../../util/base/logger.ts";
 
@@ -131,7 +133,7 @@ export class Connection {
       if (typeof password === "string" && password !== "") return password;
       throw new Error(`it is ${password === "" ? "empty" : `of type ${typeof password}`}`);
     } catch (cause) {
-      const message = cause instanceof Error ? cause.message : String(cause);
+      const message = errorMessage(cause);
       throw new Error(`No password: ${message}`, { cause });
     }
   };

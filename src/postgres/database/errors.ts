@@ -25,7 +25,7 @@ export function isConflict(error: unknown): boolean {
 /** True if the connection has ended, so that another one may work at once. */
 export function isBrokenConnection(error: unknown): boolean {
   const isReset = ["ECONNRESET", "EPIPE", "57P01", "57P05"].includes(codeOf(error));
-  return isReset || (error instanceof Error && error.message.startsWith("Connection terminated"));
+  return isReset || (Error.isError(error) && error.message.startsWith("Connection terminated"));
 }
 
 /**
@@ -36,7 +36,7 @@ export function databaseError(cause: unknown, database: string): RaftworkError {
   if (cause instanceof RaftworkError) return cause;
   const code = codeOf(cause);
   // A failure to connect to all addresses of a host is an AggregateError without a message.
-  const message = (cause instanceof Error && cause.message) || code || String(cause);
+  const message = (Error.isError(cause) && cause.message) || code || String(cause);
   const matches = ([pattern]: Advice): boolean => pattern.test(`${code} ${message}`);
   const denied = DENIED.find(matches);
   const [, advice] = denied ?? UNAVAILABLE.find(matches) ?? [];

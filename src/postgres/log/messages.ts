@@ -102,7 +102,7 @@ export class Messages {
       const timer = scheduler.setTimeout(timedOut, timeoutMs);
       abortSignal?.addEventListener("abort", aborted);
       const settle: PendingCall["settle"] = (answer) => {
-        if (answer instanceof Error) return end(answer);
+        if (Error.isError(answer)) return end(answer);
         if (answer.method === DONE) {
           resolve(answer.bytes);
           return end();

@@ -7,6 +7,7 @@
  */
 
 import { join } from "node:path";
+import { errorMessage } from "../../../errors/base.ts";
 import { type OpenFile, open, readdir, readFile } from "../../../util/system/files.ts";
 import { crc32c, isLost, LevelDamage, maskCrc, scanLevelLog } from "./level-log.ts";
 
@@ -164,7 +165,7 @@ async function withFileName(name: string, check: () => Promise<void>): Promise<v
     await check();
   } catch (cause) {
     if (!(cause instanceof LevelDamage || isLost(cause))) throw cause;
-    const found = cause instanceof Error ? cause.message : String(cause);
+    const found = errorMessage(cause);
     throw new LevelDamage(`the file ${name}: ${found}`, { cause });
   }
 }

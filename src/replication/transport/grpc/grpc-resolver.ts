@@ -6,6 +6,7 @@
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
 import { experimental, Metadata, status as Status } from "@grpc/grpc-js";
+import { errorMessage } from "../../../errors/base.ts";
 import { parseAddress } from "../base/address.ts";
 
 const { registerResolver, statusOrFromError, statusOrFromValue } = experimental;
@@ -71,7 +72,7 @@ class NameResolver implements experimental.Resolver {
       const found = await this.#lookups.addressesOf(host);
       return statusOrFromValue(found.map((one) => ({ addresses: [{ host: one, port }] })));
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = errorMessage(error);
       const details = `Name resolution failed: ${reason}`;
       return statusOrFromError({ code: Status.UNAVAILABLE, details, metadata: new Metadata() });
     }

@@ -4,8 +4,10 @@
  * Invariant: TLS fails closed. At startup, a missing, unreadable, expired or mismatched file is an
  * error. On a later reload, the previous files stay in use. There is no fallback to plaintext.
  */
+
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import type { PeerCertificate, SecureContextOptions } from "node:tls";
+import { errorMessage } from "../../../errors/base.ts";
 import { InvalidArgumentError } from "../../../errors/index.ts";
 import { readFile, stat } from "../../../util/system/files.ts";
 import { type Duration, parseDuration } from "../../../util/text/duration.ts";
@@ -209,7 +211,7 @@ export async function readTls(options: TlsOptions, nodeId: string): Promise<TlsM
   try {
     loadTls().createSecureContext(context);
   } catch (cause) {
-    const found = cause instanceof Error ? cause.message : String(cause);
+    const found = errorMessage(cause);
     throw new InvalidArgumentError(
       { field: "tls", expected: "files that match each other", found },
       { cause },
@@ -303,7 +305,7 @@ function matchesKey(own: X509Certificate, key: Buffer, path: string): boolean {
 }
 
 function unreadable(name: string, path: string, cause: unknown): never {
-  const why = cause instanceof Error && "code" in cause ? String(cause.code) : String(cause);
+  const why = Error.isError(cause) && "code" in cause ? String(cause.code) : String(cause);
   throw new InvalidArgumentError(
     { field: `tls.${name}`, expected: "a readable file", found: `${path}: ${why}` },
     { cause },

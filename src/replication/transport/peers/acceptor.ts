@@ -10,6 +10,7 @@
  * stream that names a cluster, so that the sender retries; this is not an identity refusal. Calls
  * that name no cluster (gossip, joining) are handled.
  */
+import { errorMessage } from "../../../errors/base.ts";
 import type { TimerHandle } from "../../../util/system/scheduler.ts";
 import { type AcceptedStream, certificateRefusal, REFUSED_METHOD } from "../base/certified-ids.ts";
 import { A_PEER, type TransportCommon } from "../base/common.ts";
@@ -121,7 +122,7 @@ export class Acceptor {
         want = decodeWant(opening.payload);
     } catch (error) {
       common.malformed("?", error);
-      const found = error instanceof Error ? error.message : String(error);
+      const found = errorMessage(error);
       return this.#refuse(stream, { status: "malformed", found });
     }
     const { identity } = common;

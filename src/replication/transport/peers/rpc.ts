@@ -7,6 +7,7 @@
  * of them, and the next call dials a new one. So no call waits for a backoff, and a broken stream
  * does not break other calls.
  */
+import { errorMessage } from "../../../errors/base.ts";
 import {
   CallTimeoutError,
   FrameTooLargeError,
@@ -457,7 +458,7 @@ export class CallServer {
       if (!controller.signal.aborted) {
         this.#common.logger.warn({ err: error, method }, "call handler failed");
       }
-      const found = error instanceof Error ? error.message : String(error);
+      const found = errorMessage(error);
       this.#answer(stream, { status: "failed", found });
       return;
     }

@@ -5,6 +5,7 @@
 
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
+import { errorMessage } from "../../../errors/base.ts";
 import { RuntimeClosedError, SnapshotTransferError } from "../../../errors/index.ts";
 import { malformed } from "../../../model/wire/wire.ts";
 import { invariant, unreachable } from "../../../util/base/assert.ts";
@@ -95,7 +96,7 @@ export class SnapshotReceiver {
       await listener.onSnapshot({ from, header: offer.header, chunks, abortSignal });
       intake.finish("taken", "");
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = errorMessage(error);
       this.#common.logger.warn({ peer: from.nodeId, err: error }, "incoming snapshot not accepted");
       intake.fail(reason);
       intake.finish("givenUp", reason);

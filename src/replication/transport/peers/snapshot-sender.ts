@@ -6,8 +6,10 @@
  * where the old one broke. Parts are read from the source only while the receiver's window has
  * capacity.
  */
+
 import { createHash, type Hash } from "node:crypto";
 import { crc32 } from "node:zlib";
+import { errorMessage } from "../../../errors/base.ts";
 import {
   FrameTooLargeError,
   RuntimeClosedError,
@@ -103,7 +105,7 @@ export class SnapshotSender {
       this.#fail(transfer, toError(error));
     });
     const offered = this.#offer(nodeId, encodeOffer({ transferId, header })).catch((cause) => {
-      const reason = cause instanceof Error ? cause.message : String(cause);
+      const reason = errorMessage(cause);
       // If only the response was lost, the receiver may have opened a stream anyway. `#fail` then
       // notifies it.
       this.#fail(transfer, new SnapshotTransferError({ peer: nodeId, reason }, { cause }));
@@ -319,5 +321,5 @@ export class SnapshotSender {
 }
 
 function toError(reason: unknown): Error {
-  return reason instanceof Error ? reason : new Error(String(reason));
+  return Error.isError(reason) ? reason : new Error(String(reason));
 }
