@@ -98,7 +98,8 @@ describe.each([
     expect(await command("describe", "order-7")).toContain("running");
     await command("terminate", "order-7");
     expect(JSON.parse(await command("list", "--json"))).toMatchObject({
-      runs: [{ workflowId: "order-7", status: "terminated" }],
+      workflowId: "order-7",
+      status: "terminated",
     });
   });
 });
