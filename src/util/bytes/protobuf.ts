@@ -1,7 +1,8 @@
 /**
  * The writer and the reader behind all generated code (scripts/gen.mjs). They produce and accept
  * the same bytes as those of protobufjs, whose writer makes seven calls for a field and whose
- * reader allocates two objects for a 64-bit number. A test compares them for every message.
+ * reader allocates two objects for a 64-bit number. A test compares them for every message. With
+ * the library's own, a step costs about 5 % more (docs/internals/performance.md).
  * Only batches and history records, which wrap encoded commands, are encoded without generated
  * code.
  */

@@ -22,7 +22,7 @@ test("a dependency has an exact version only if docs/DEPENDENCIES.md says why", 
   const explained = [...firstColumn.matchAll(/`([^`]+)`/g)].map(([, name = ""]) => name);
   const exact = Object.entries(manifest.dependencies).filter(([, range]) => /^\d/.test(range));
   expect(exact.map(([name]) => name).sort()).toEqual(explained.sort());
-  expect(explained).toEqual(expect.arrayContaining(["classic-level", "abstract-level"]));
+  expect(explained).toEqual(expect.arrayContaining(["superjson", "protobufjs"]));
 });
 
 test.each(Object.entries(manifest.dependencies))(
