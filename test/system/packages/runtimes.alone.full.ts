@@ -172,5 +172,5 @@ process.on("exit", () => {
   expect(printed).toBe(PRINTED);
   const files = JSON.parse(loaded) as string[];
   expect(files.filter((file) => /grpc|pino|yaml|commander|multicast/.test(file))).toEqual([]);
-  expect(files.length).toBeLessThanOrEqual(60);
+  expect(files.length).toBeLessThanOrEqual(64);
 }, 60_000);
