@@ -1,5 +1,5 @@
 // The contract of Transport for calls, on both networks.
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import {
   CallTimeoutError,
   FrameTooLargeError,
@@ -383,9 +383,6 @@ describe.each(NETS)("calls over $name", ({ make }) => {
   });
 
   test("an address that is in use is refused", async () => {
-    // grpc-js logs the failed bind.
-    const logged = vi.spyOn(console, "error").mockImplementation(() => {});
-    onTestFinished(() => logged.mockRestore());
     await using net = make();
     const a = await net.emptyNode("a");
     const real = Number(a.address.split(":")[1]);
