@@ -168,9 +168,7 @@ export function decodeStepAssignments(encoded: Uint8Array): StepAssignments {
 /** Encodes a response to assignments. */
 export function encodeAssignmentsAnswer(answer: AssignmentsAnswer): Uint8Array {
   const wire = { ...answer, labels: [...answer.labels], isDraining: answer.isDraining || null };
-  return raftwork.StepAssignmentsAnswer.encode(
-    wire as raftwork.StepAssignmentsAnswer.$Properties,
-  ).finish();
+  return raftwork.StepAssignmentsAnswer.encode(wire).finish();
 }
 
 /** Decodes a response to assignments. @throws {MalformedBytesError} */
