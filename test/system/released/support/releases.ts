@@ -26,11 +26,6 @@ export function inThisSuite(commits: readonly string[]): string[] {
   return commits.filter((commit) => IS_FULL || commit === RELEASES.at(-1));
 }
 
-/** True if a release can read compressed tables. */
-export function readsCompressed(commit: string): boolean {
-  return RELEASES.indexOf(commit) >= RELEASES.indexOf("89263839");
-}
-
 /** Builds a release unless it is cached, and returns the directory of its package. */
 export async function buildRelease(commit: string): Promise<string> {
   const script = join(root, "scripts/released.mjs");
