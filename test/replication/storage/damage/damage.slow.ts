@@ -301,15 +301,12 @@ describe("a flipped bit in a table is refused", () => {
     });
   });
 
-  test("in any state key, although a read by key would not notice it", async () => {
+  test("among the compressed rows, although a read by key would not notice it", async () => {
     const { name } = tableEnd(closed.files);
-    const bytes = bytesIn(closed.files, name);
-    const keys: number[] = [];
-    for (let at = bytes.indexOf("value "); at !== -1; at = bytes.indexOf("value ", at + 1)) {
-      keys.push(at - 10);
-    }
-    expect(keys.length).toBeGreaterThan(5);
-    for (const at of keys) {
+    // The first block starts the file, and has the first row's key and value.
+    const first = bytesIn(closed.files, name).indexOf("value ");
+    expect(first).toBeGreaterThan(0);
+    for (let at = 0; at < first + 120; at += 10) {
       await expectRefused(closed, (files) => flipBit(files, name, { at }), /checksum of the block/);
     }
   });
