@@ -29,7 +29,7 @@ import {
   NoQuorumError,
   RuntimeClosedError,
 } from "../errors/index.ts";
-import { COMMAND_LEVEL } from "../model/commands/command-levels.ts";
+import { COMMAND_LEVEL, previousLevel } from "../model/commands/command-levels.ts";
 import { LABELS_MAX, levelOfAll, type Member, type Members } from "../model/commands/members.ts";
 import type { HostFigures, MachineFigures } from "../replication/replica/host-figures.ts";
 import {
@@ -515,11 +515,15 @@ export class PostgresHost implements RaftHost {
     const { nodes, nodesTerm } = this.#heartbeat;
     // Rows that were read before this term may miss a node that the previous leader has added.
     if (group?.leads !== true || nodesTerm !== this.log.leaseTerm) return;
-    for (const member of this.#members()) {
-      if (!this.#isConnected(member)) group.steps.nodeLost(member.replicaId);
-    }
     const isIn = (all: readonly Member[], { replicaId }: Member): boolean =>
       all.some((one) => one.replicaId === replicaId);
+    for (const member of this.#members()) {
+      if (this.#isConnected(member)) continue;
+      group.steps.nodeLost(member.replicaId);
+      // Other silent nodes keep their rows for a while, but this one would hold up all work.
+      if (member.commandLevel < previousLevel(COMMAND_LEVEL) && isIn(nodes, member))
+        await this.#options.database.query(REMOVE, [member.replicaId]);
+    }
     for (const { isConnected, ...node } of nodes) {
       if (!isConnected || isIn(this.#members(), node)) continue;
       await group.proposeMember({ type: "MemberJoin", ...node });

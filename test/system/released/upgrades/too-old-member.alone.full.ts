@@ -186,9 +186,11 @@ test("on Raft, a member of 0.6.0 that does not return holds the cluster until it
   await checkContinues(cluster);
 });
 
-test("on PostgreSQL, the cluster continues by itself when a member of 0.6.0 does not return", async () => {
+test("on PostgreSQL, the first call succeeds although a killed member of 0.6.0 does not return", async () => {
   const cluster = await openCluster("PostgreSQL", "amber");
   await cluster.killAll();
   for (const nodeId of UPGRADED) cluster.start(nodeId, "current");
+  // The row of a silent node would otherwise stay for eight leases, which is 16 s.
+  await cluster.call("amber", "run", "open", "resume", { callTimeout: "3s" });
   await checkContinues(cluster);
 });
