@@ -99,7 +99,9 @@ test("a file with a token may have a byte-order mark, but is refused in UTF-16",
   const directory = temporaryDirectory();
   const tokenFile = join(directory, "token");
   writeFileSync(tokenFile, "\ufeffrw_abc\r\n", "utf16le");
-  await expect(ApiClient.open({ url, tokenFile })).rejects.toThrow(/token: .*Save it as UTF-8/);
+  await expect(ApiClient.open({ url, tokenFile })).rejects.toThrow(
+    /token to be UTF-8 .*Save it as UTF-8/,
+  );
   writeFileSync(tokenFile, "\ufeffrw_abc\r\n");
   await expect(ApiClient.open({ url, tokenFile })).resolves.toBeInstanceOf(ApiClient);
 });

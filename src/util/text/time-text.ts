@@ -1,7 +1,7 @@
 /** Times as users write them in URLs, files and on command lines. */
 
 /** Describes the accepted forms, for error messages. */
-export const TIME_FORMS = "a time such as 2030-01-31 or 2030-01-31T12:00:00Z";
+export const TIME_FORMS = "a time on a day that exists, such as 2030-01-31 or 2030-01-31T12:00:00Z";
 
 const DAY = /^\d{4}-\d\d-\d\d$/;
 /** In a URL, the plus sign of a zone arrives as a space. */

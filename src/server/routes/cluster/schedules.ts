@@ -1,8 +1,10 @@
 /** Schedule routes. They delegate to the schedule's handle. */
+
 import * as v from "valibot";
 import type { Schedule } from "../../../api/clients/schedule.ts";
 import type { ScheduleDescription } from "../../../api/descriptions/description.ts";
 import { scheduleBatches } from "../../../builtins/schedules/schedule-handle.ts";
+import { InvalidArgumentError } from "../../../errors/index.ts";
 import type {
   BackfillBody,
   ReasonBody,
@@ -11,7 +13,7 @@ import type {
 } from "../../../http-api/answers.ts";
 import { shownValue, shownValues, type ValueView } from "../../../http-api/values.ts";
 import { LIST_RUNS_MAX } from "../../../model/base/limits.ts";
-import { parseTime } from "../../../util/text/time-text.ts";
+import { parseTime, TIME_FORMS } from "../../../util/text/time-text.ts";
 import { consistency, flag, text, whole } from "../../base/query-schemas.ts";
 import type { ServedNode } from "../../base/served-node.ts";
 import { jsonResponse, listText } from "../../base/streaming.ts";
@@ -131,7 +133,7 @@ export const scheduleRoutes: readonly Route[] = [
     body: backfillBody,
     answers: { 204: null },
     handle: async (call) => {
-      const [from, to] = [timeOf(call.body.from), timeOf(call.body.to)];
+      const [from, to] = [timeOf(call.body.from, "from"), timeOf(call.body.to, "to")];
       return done(scheduleOf(call).backfill({ from, to, rerun: call.body.rerun }));
     },
   }),
@@ -168,9 +170,11 @@ function withStatuses(node: ServedNode, schedules: ScheduleAnswer[]): Promise<Sc
   );
 }
 
-/** A string that is not a time becomes an invalid Date, which `backfill` refuses. */
-function timeOf(input: number | string): Date | number {
-  return typeof input === "number" ? input : new Date(parseTime(input));
+function timeOf(input: number | string, name: string): number {
+  const time = typeof input === "number" ? input : parseTime(input);
+  if (!Number.isNaN(time)) return time;
+  const found = JSON.stringify(`${input}`.slice(0, 100));
+  throw new InvalidArgumentError({ field: `backfill.${name}`, expected: TIME_FORMS, found });
 }
 
 async function done(call: Promise<void>): Promise<{ readonly status: 204 }> {
