@@ -2,9 +2,8 @@
  * Goal: a planned stop interrupts no `atMostOnce` step. Method: nodes close or hand over under
  * load, at moments that vary with the seed.
  */
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import type { StepOptions } from "../../../src/api/workflows/context.ts";
-import { AssignedAttempt } from "../../../src/engine/worker/assigned-attempt.ts";
 import { STEP_PLACEMENT } from "../../support/nodes/cluster.ts";
 import { some } from "../../support/suite.ts";
 import { StepsWorld } from "../support/steps-world.ts";
@@ -139,8 +138,7 @@ test.each([
   const { cluster, leader } = steps;
   const [worker = "", to = ""] = steps.others;
   await cluster.advance(200);
-  // A blocked main thread sends no report, and handles its requests when it is free again.
-  const reports = vi.spyOn(AssignedAttempt.prototype, "maybeLongRunning").mockReturnValue();
+  // A blocked main thread handles its requests when it is free again.
   const endpoint = cluster.core(worker).group.steps;
   const assigned = endpoint.assigned.bind(endpoint);
   const free = Promise.withResolvers<void>();
@@ -157,7 +155,6 @@ test.each([
   await cluster.wait(cluster.node(leader).cluster.transfer({ to, drain: 100 }));
   await cluster.advance(3000);
   free.resolve();
-  reports.mockRestore();
   expect(await cluster.wait(ended)).toMatchObject([{ nodeId: worker, attempt: 1 }]);
   expect(await cluster.wait(next.ended)).toMatchObject([{ nodeId: worker, attempt: 1 }]);
   expect(steps.calls).toHaveLength(2);
