@@ -274,7 +274,7 @@ function runMetrics({ group }: NodeCore): Metric[] {
     gauge("runs_resident", "Runs cached in this node's memory", () => one(group.cachedRunCount)),
     gauge(
       "stalled_seconds",
-      "Time for which due work has not moved on this leader, by reason; 0 below stallTimeout",
+      "Time for which due work has not moved on this node, by reason; 0 below stallTimeout",
       () =>
         group.progress.reasons.map(({ reason, forMs }) => ({
           labels: { reason },

@@ -77,6 +77,8 @@ test.each([
   expect(calls).toEqual([]);
   const fields = { members: [{ nodeId: "n3", version: "0.6.0" }], versionNeeded: "0.7.0" };
   expect(errorsOf(at)).toMatchObject([{ fields }, { fields }]);
+  const stalls = () => ["n1", "n2"].map((id) => at.core(id).group.progress.stall?.reason);
+  expect(stalls()).toEqual(["upgrade", "upgrade"]);
 
   if (input.remedy === "removed") await at.wait(at.node("n1").cluster.remove("n3"));
   else {
@@ -86,6 +88,7 @@ test.each([
   await at.wait(at.node("n1").getRun("open").waitForCompletion());
   await at.wait(at.node("n2").runWorkflow(order, undefined, { workflowId: "new" }));
   expect(calls).toEqual(["open", "new"]);
+  expect(stalls()).toEqual([undefined, undefined]);
 });
 
 test("an upgraded node forwards no call to an old leader, and runs no step for it", async () => {

@@ -7,6 +7,9 @@
  * less than `watchdog`, and the waits that the user has asked for (capacity, a queue, a pause, a
  * hold, a retry delay). `QueueWatch` finds the queues that cannot move.
  *
+ * While a member is too old (model/commands/command-levels.ts), all work waits. Every node reports
+ * that, because the leader may be the old member.
+ *
  * A stall is only a suspicion, so the reaction must be harmless if it is wrong. The watch changes
  * no result: it logs, and asks for a transfer of leadership only if this leader cannot work and
  * another might.
@@ -17,7 +20,10 @@
 import type { Stall } from "../../../api/descriptions/cluster.ts";
 import type { ActiveRun } from "../../../machine/base/effects.ts";
 import { deferredAfter } from "../../../machine/operations/queues.ts";
+import { previousLevel, versionOf } from "../../../model/commands/command-levels.ts";
+import { membersBelow } from "../../../model/commands/members.ts";
 import type { Dispatcher, DispatcherOptions } from "../dispatcher.ts";
+import type { StepDependencies } from "../placement/step-link.ts";
 import type { RunSlot } from "../tasks/run-slot.ts";
 import type { QueueWatch } from "./queue-watch.ts";
 
@@ -35,7 +41,7 @@ const DESCRIPTIONS: Readonly<Record<Reason, string>> = {
   dispatch: "steps that may start do not",
   timer: "timers that are due do not fire",
   label: "no node with the label of a step can run it",
-  upgrade: "a run waits until all members are upgraded",
+  upgrade: "work waits until all members are upgraded",
 };
 const REASONS = Object.keys(DESCRIPTIONS) as Reason[];
 /**
@@ -59,7 +65,7 @@ const EXAMINED_MAX = 5000;
 
 /**
  * A piece of work that is due: a run or one of its operations. Without a run, it is the node's
- * proposals.
+ * proposals, or all of its work.
  */
 interface Due {
   readonly reason: Reason;
@@ -84,6 +90,8 @@ interface Watched extends Due {
 }
 
 type WatchOptions = Pick<DispatcherOptions, "log" | "proposals" | "runs" | "logger"> & {
+  readonly nodeId: string;
+  readonly steps?: Pick<StepDependencies, "members"> | undefined;
   readonly settings: {
     readonly stallTimeoutMs?: number | undefined;
     readonly watchdogMs?: number | undefined;
@@ -150,9 +158,9 @@ export class ProgressWatch {
     const { term, gate } = this.#dispatcher;
     const leads = term !== null && !gate.isClusterHeld;
     this.queues.check({ leads, timeoutMs: CHECKS_PER_TIMEOUT * this.everyMs });
-    if (term === null) return false;
     for (const watched of this.#watched.values()) this.#checkOne(watched);
-    for (const due of this.#due(this.#nextSlots(), this.#nextRuns())) {
+    const [slots, runs] = term === null ? [[], []] : [this.#nextSlots(), this.#nextRuns()];
+    for (const due of this.#due(slots, runs)) {
       if (this.#watched.has(due.reason)) continue;
       const moved = this.#movedOf(due.reason);
       this.#watched.set(due.reason, { ...due, moved, checks: 0, wasMissing: false });
@@ -185,6 +193,7 @@ export class ProgressWatch {
     } else {
       if (!isMissing && (isStalled || !this.#waitsForLog(reason))) watched.checks += 1;
       if (isStalled || watched.checks < this.#checksMax(reason)) return;
+      if (reason === "upgrade" && run === undefined) return this.#logTooOld();
       const forMs = watched.checks * this.everyMs;
       const fields = { reason, description: DESCRIPTIONS[reason], forMs };
       this.#options.logger.error(
@@ -192,6 +201,22 @@ export class ProgressWatch {
         "work is stalled",
       );
     }
+  }
+
+  /** Returns the other members that are too old, and the version that they need. */
+  #tooOld(): { members: unknown[]; versionNeeded: string } {
+    const { proposals, steps, nodeId } = this.#options;
+    const level = previousLevel(proposals.ownLevel);
+    const members =
+      steps && proposals.hasTooOldMember ? membersBelow(level, steps.members(), nodeId) : [];
+    return { members, versionNeeded: versionOf(level) };
+  }
+
+  #logTooOld(): void {
+    const remedy =
+      "upgrade each of them, or remove it with `raftwork cluster remove NODE`; until then this node starts no step and accepts no call that changes anything";
+    const message = "cluster is waiting for members that are too old";
+    this.#options.logger.error({ ...this.#tooOld(), remedy }, message);
   }
 
   /** Returns the number of checks after which work that waits for this reason has stalled. */
@@ -223,7 +248,9 @@ export class ProgressWatch {
   }
 
   *#due(slots: readonly RunSlot[], runs: readonly ActiveRun[]): Iterable<Due> {
-    const { gate, hasRunningSteps } = this.#dispatcher;
+    const { term, gate, hasRunningSteps } = this.#dispatcher;
+    if (this.#tooOld().members.length > 0) yield { reason: "upgrade" };
+    if (term === null) return;
     if (this.#options.proposals.hasUncommitted) yield { reason: "commit" };
     for (const workflowId of this.#options.proposals.awaitingUpgrade()) {
       const run = this.#options.runs.activeRun(workflowId);
