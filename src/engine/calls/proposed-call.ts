@@ -313,7 +313,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
       (error: unknown) => {
         if (call.isOver) return;
         if (this.#waitsForQuorum && error instanceof NoQuorumError) this.#retry();
-        else this.#refused(Error.isError(error) ? error : this.timedOut());
+        else this.#refused(error instanceof Error ? error : this.timedOut());
       },
     );
   }

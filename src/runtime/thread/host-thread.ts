@@ -192,7 +192,7 @@ export class HostThread {
     this.#hasExited = true;
     clusterThreads.delete(this);
     if (clusterThreads.size === 0) process.off("exit", disconnectThreads);
-    this.channel.end(Error.isError(error) ? error : new RuntimeClosedError({ cause: error }));
+    this.channel.end(error instanceof Error ? error : new RuntimeClosedError({ cause: error }));
     if (!this.#isEnding) this.#options.onFatal(error);
   }
 
