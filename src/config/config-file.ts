@@ -97,9 +97,9 @@ function readText(text: string, name: string, options: FoundOptions): void {
   const document = parseDocument(text, { lineCounter: lines, merge: true });
   const [error] = document.errors;
   if (error !== undefined) {
-    const [problem = ""] = error.message.split("\n");
+    const [problem = ""] = error.message.split(/: |\n/);
     const at = lines.linePos(error.pos[0]);
-    // The error is not passed on: it quotes the nearby lines, which may contain a password.
+    // The rest of the error is not passed on: it quotes the file, which may contain a secret.
     refuse(`${name}:${at.line}`, { expected: "YAML or JSON", found: problem });
   }
   const { contents } = document;
@@ -136,8 +136,9 @@ function valuesOf(document: Document, name: string): Record<string, unknown> {
   try {
     return document.toJS() as Record<string, unknown>;
   } catch (cause) {
-    const found = errorMessage(cause);
-    return refuse(name, { expected: "YAML or JSON", found, cause });
+    // A secret that starts with `*` is an alias, and the error ends with its name.
+    const found = errorMessage(cause).replace(/: .*/s, "");
+    return refuse(name, { expected: "YAML or JSON", found });
   }
 }
 
@@ -163,7 +164,9 @@ function addObject(input: Record<string, unknown>, prefix: string, target: Targe
     const name = plainName(`${prefix}${key}`);
     // `log` is a group of options, or short for `log.url`.
     const isUrl = name === "log" && !isData(value);
-    const path = isUrl ? "log.url" : paths.find((one) => plainName(one) === name);
+    // `cluster.tls` is a group of options too, or `none`.
+    const isGroup = name === "cluster.tls" && typeof value === "object";
+    const path = isUrl ? "log.url" : paths.find((one) => !isGroup && plainName(one) === name);
     const typed = target.typed?.[key];
     if (path !== undefined) {
       const isTyped = OPTION_KINDS.get(path) === "data";
@@ -179,8 +182,8 @@ function addObject(input: Record<string, unknown>, prefix: string, target: Targe
     const inner = `${group.split(".").slice(0, depth).join(".")}.`;
     if (value === null || value === undefined) continue;
     if (typeof value !== "object" || Array.isArray(value)) {
-      // It might be a key.
-      const found = inner === "encryption." ? "a value" : describeValue(value);
+      // It might be a key or a secret.
+      const found = ["encryption.", "cluster."].includes(inner) ? "a value" : describeValue(value);
       refuse(from, { expected: `options below ${inner.slice(0, -1)}`, found });
     }
     const below = { ...target, keys: [...keys, key], typed: typed as Target["typed"] };

@@ -26,10 +26,10 @@ export interface FoundOption {
 }
 
 /**
- * `shell` is a flag or an environment variable. Variables are not expanded in a `module`:
- * JavaScript has its own syntax for that.
+ * Where an option is written. Variables are not expanded in a `module`: JavaScript has its own
+ * syntax for that.
  */
-export type OptionSource = "shell" | "file" | "module";
+export type OptionSource = "flag" | "variable" | "file" | "module";
 
 /** Options for which any text is valid, so a node may be running with the literal one. */
 const NAMES: ReadonlySet<string> = new Set([
@@ -51,6 +51,14 @@ export class FoundOptions {
   readonly #prefix: string;
   /** Errors that are only warnings for a node that has data, so that it can still start. */
   readonly #deferred: InvalidArgumentError[] = [];
+  /**
+   * The first option that chose between `cluster.tls: none` and the options below `cluster.tls`.
+   */
+  #tls: {
+    readonly isValue: boolean;
+    readonly field: string;
+    readonly source: OptionSource;
+  } | null = null;
 
   /** Options whose path does not start with `prefix` are skipped. */
   constructor(environment: Environment, prefix = "") {
@@ -67,11 +75,13 @@ export class FoundOptions {
     if (!path.startsWith(this.#prefix)) return;
     const kind = OPTION_KINDS.get(path) ?? "data";
     const field = `${path} (${from})`;
+    if (path === "cluster.secret") checkSecretSource(input, field, source);
     const expand = (text: string): string => {
       if (source === "module") return text;
       if (path === "log.url") return this.#expandUrl(text, field);
+      if (path === "cluster.secret") return this.#expandSecret(text, field);
       refuseDatabaseUrl(text, field);
-      if (source === "shell" && kind !== "data") unquoted(text, field);
+      if (source !== "file" && kind !== "data") unquoted(text, field);
       const result = expandText(text, { field, environment: this.#environment });
       refuseDatabaseUrl(result, field);
       const [left] = UNEXPANDED.exec(result) ?? [];
@@ -93,6 +103,7 @@ export class FoundOptions {
     } else expanded = mapTexts(input, expand);
     // `${NAME:-}` leaves the option to the next source.
     if (expanded === "" && input !== "") return;
+    if (/^cluster\.tls\b/.test(path) && !this.#takesTls(path, field, source)) return;
     const value = optionValue(expanded, kind, field);
     this.#deferring(() => checkUnambiguous(expanded, value, field));
     const warning = unitWarning(path, value, field);
@@ -139,6 +150,37 @@ export class FoundOptions {
     }
   }
 
+  /** Expands a secret, so that no error quotes a part of it. */
+  #expandSecret(text: string, field: string): string {
+    const refuse = (found: string): never => {
+      const expected = "a secret without quotes around it, whose variables are set";
+      throw new InvalidArgumentError({ field, expected, found });
+    };
+    let secret: string;
+    try {
+      secret = expandText(unquoted(text, field), { field, environment: this.#environment });
+    } catch {
+      return refuse("another text, which is not shown");
+    }
+    // The name of a variable is easy to guess.
+    if (UNEXPANDED.exec(secret)?.[0] === secret.trim()) refuse("a variable that is not set");
+    return secret;
+  }
+
+  /**
+   * `cluster.tls` is either a value or a group of options. Returns false if an earlier source has
+   * chosen the other form.
+   * @throws {InvalidArgumentError} if one source has both.
+   */
+  #takesTls(path: string, field: string, source: OptionSource): boolean {
+    const isValue = path === "cluster.tls";
+    const first = (this.#tls ??= { isValue, field, source });
+    if (first.isValue === isValue) return true;
+    if (first.source !== source) return false;
+    const message = `${field} contradicts ${first.field}. Remove one of them`;
+    throw new InvalidArgumentError({ field, message });
+  }
+
   #deferring<T>(check: () => T): T | undefined {
     try {
       return check();
@@ -148,6 +190,16 @@ export class FoundOptions {
       return undefined;
     }
   }
+}
+
+function checkSecretSource(input: unknown, field: string, source: OptionSource): void {
+  if (source === "flag") {
+    const message = `${field}: other users can read a flag in the list of processes. Set RAFTWORK_CLUSTER_SECRET instead`;
+    throw new InvalidArgumentError({ field, message });
+  }
+  if (typeof input === "string") return;
+  const found = "another kind of value; put it in quotes";
+  throw new InvalidArgumentError({ field, expected: "a string", found });
 }
 
 /**
@@ -166,6 +218,8 @@ export function unknownOption(name: string, from: string, names: Iterable<string
   const topLevel = all.map((path) => path.replace(/\..*/, ""));
   const nearest = nearestName(name, all) ?? replacementOf(name, topLevel) ?? null;
   const advice = nearest === null ? "" : `. Did you mean ${nearest}?`;
-  const field = `${withoutDatabaseUrls(name)} (${from})`;
+  // Without a space after its colon, a secret is part of the key.
+  const shown = withoutDatabaseUrls(name).replace(/(secret[^\w.]).+/is, "$1…");
+  const field = `${shown} (${from})`;
   throw new InvalidArgumentError({ field, message: `${field} is not an option${advice}` });
 }

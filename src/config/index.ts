@@ -144,7 +144,7 @@ export async function readConfig(sources: ConfigSources = {}): Promise<LoadedCon
   const { environment = process.env, directory = process.cwd() } = sources;
   const options = new FoundOptions(environment, sources.prefix);
   for (const [path, text] of Object.entries(sources.flags ?? {})) {
-    options.add(path, text, flagOf(path), "shell");
+    options.add(path, text, flagOf(path), "flag");
     if (path === "log.url" && URL_PASSWORD.test(text))
       options.warnings.push(
         "log.url (--log): other users can read its password in the list of processes; set RAFTWORK_LOG instead",
@@ -209,7 +209,7 @@ function readEnvironment(
     const path = paths.get(name);
     // For a service called raftwork-server, Kubernetes sets RAFTWORK_SERVER_PORT to such a value.
     if (path !== undefined && !/^(tcp|udp|sctp):\/\//.test(value)) {
-      options.add(path, value, name, "shell");
+      options.add(path, value, name, "variable");
     } else if (!OTHER_VARIABLES.has(name) && !SERVICE_LINK.test(name)) {
       unknownOption(name, "environment", paths.keys());
     }

@@ -74,6 +74,8 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
   ["cluster.bootstrapExpect", "number"],
   ["cluster.votersMax", "number"],
   ["cluster.replaceVoterAfter", "duration"],
+  ["cluster.secret", "text"],
+  ["cluster.tls", "choice"],
   ["cluster.tls.ca", "path"],
   ["cluster.tls.cert", "path"],
   ["cluster.tls.key", "path"],
@@ -103,7 +105,11 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
 ]);
 
 /** Options whose values are never shown. */
-export const SECRET_OPTIONS: ReadonlySet<string> = new Set(["cluster.tls.key", "log.url"]);
+export const SECRET_OPTIONS: ReadonlySet<string> = new Set([
+  "cluster.secret",
+  "cluster.tls.key",
+  "log.url",
+]);
 
 /** Removes database URLs from a message, because they may contain a password. */
 export function withoutDatabaseUrls(text: string): string {

@@ -2,9 +2,15 @@
 // Method: one set of options, written in many ways to a temporary directory.
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { inspect } from "node:util";
 import { beforeEach, describe, expect, test } from "vitest";
 import { loadServeOptions } from "../../src/cli/nodes/server-options.ts";
-import { loadConfig, readConfig, type ServerConfig } from "../../src/config/index.ts";
+import {
+  type ConfigSources,
+  loadConfig,
+  readConfig,
+  type ServerConfig,
+} from "../../src/config/index.ts";
 import { flagOf, OPTION_KINDS, variableOf } from "../../src/config/option-kinds.ts";
 import { checkOptions } from "../../src/runtime/options.ts";
 import { temporaryDirectory } from "../support/processes/directories.ts";
@@ -142,6 +148,55 @@ test("flags override the environment, which overrides the file", async () => {
   expect(found.get("listen.port")?.from).toBe("--listen-port");
   expect(found.get("nodeId")?.from).toBe("RAFTWORK_NODE_ID");
   expect(found.get("dataDir")?.from).toBe("raftwork.yaml:2");
+});
+
+describe("cluster.secret", () => {
+  const SECRET = "31415926535897932384626433832795028841";
+
+  test.each([SECRET, `1e${SECRET}`, `0x${SECRET}`, `a$b${SECRET}`])(
+    "%s stays text",
+    async (secret) => {
+      const wanted = { cluster: { secret } };
+      const environment = { RAFTWORK_CLUSTER_SECRET: secret };
+      expect(await loadConfig({ directory, environment })).toEqual(wanted);
+      for (const written of [secret, "$MINE"]) {
+        await writeFile(join(directory, "raftwork.yaml"), `cluster:\n  secret: ${written}`);
+        expect(await loadConfig({ directory, environment: { MINE: secret } })).toEqual(wanted);
+      }
+    },
+  );
+
+  test.each<{ file?: string } & Pick<ConfigSources, "environment" | "flags">>([
+    { file: `cluster:\n  secret: *${SECRET}` },
+    { file: `cluster:\n  secret: |x${SECRET}` },
+    { file: `cluster:\n  secret: [${SECRET}]` },
+    { file: `cluster:\n  secret:${SECRET}` },
+    { file: `cluster: { secret:${SECRET} }` },
+    { file: `cluster:\n  secret: $\{${SECRET}` },
+    { environment: { RAFTWORK_CLUSTER_SECRET: `"${SECRET}"` } },
+    { environment: { RAFTWORK_CLUSTER_SECRET: `$(A${SECRET})` } },
+    { flags: { "cluster.secret": SECRET } },
+  ])("is refused without being shown in %j", async ({ file = "", ...sources }) => {
+    await writeFile(join(directory, "raftwork.yaml"), file);
+    const error = await loadConfig({ directory, environment: {}, ...sources }).catch((one) => one);
+    expect(error).toMatchObject({ code: "ERR_INVALID_ARGUMENT" });
+    expect(inspect(error)).not.toContain(SECRET);
+  });
+});
+
+test("the first source decides between cluster.tls: none and certificates", async () => {
+  const load = async (tls: string, environment: Record<string, string>): Promise<unknown> => {
+    await writeFile(join(directory, "raftwork.yaml"), `cluster: { tls: ${tls} }`);
+    return (await loadConfig({ directory, environment })).cluster?.tls;
+  };
+  const none = { RAFTWORK_CLUSTER_TLS: "none" };
+  const ca = { RAFTWORK_CLUSTER_TLS_CA: "/ca.pem" };
+  expect(await load("none", {})).toBe("none");
+  expect(await load("{ ca: /ca.pem }", none)).toBe("none");
+  expect(await load("none", ca)).toEqual({ ca: "/ca.pem" });
+  await expect(load("none", { ...ca, ...none })).rejects.toThrow(
+    "cluster.tls (RAFTWORK_CLUSTER_TLS) contradicts cluster.tls.ca (RAFTWORK_CLUSTER_TLS_CA)",
+  );
 });
 
 test("an unknown variable is refused with the closest name; Kubernetes variables are ignored", async () => {
