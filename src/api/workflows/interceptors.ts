@@ -1,7 +1,5 @@
 /** Interceptors add metadata to starts and wrap the attempts of steps. */
 import { InvalidArgumentError } from "../../errors/index.ts";
-import { type Logger, OnceWarnings } from "../../util/base/logger.ts";
-import { isThenable } from "../../util/base/thenable.ts";
 import type { Metadata } from "../descriptions/description.ts";
 import { describeValue, optionsObject } from "../options.ts";
 import type { StepContext, StepFn } from "./context.ts";
@@ -29,7 +27,9 @@ export interface Interceptor {
   readonly metadata?: (() => MetadataInput | undefined) | undefined;
   /**
    * Wraps each attempt of a step, on the node that runs it. `next` calls the step's function, at
-   * most once. The value that this function returns or throws is the attempt's outcome.
+   * most once. A value that this function returns, or an error that it throws, is the attempt's
+   * outcome. If it returns `undefined`, the outcome of `next()` stands, and the attempt fails if
+   * `next` was not called.
    */
   readonly step?: ((step: StepContext, next: () => Promise<unknown>) => unknown) | undefined;
 }
@@ -92,49 +92,78 @@ export function collectMetadata(
 }
 
 /** Chains the `step` functions, the first outermost. Returns undefined if there are none. */
-export function stepWrapper(
-  interceptors: readonly Interceptor[],
-  logger: Logger,
-): StepWrapper | undefined {
-  const wrapping = interceptors.filter(({ step }) => step !== undefined);
-  if (wrapping.length === 0) return undefined;
-  const warnings = new OnceWarnings(logger);
-  const warn: WarnOfLoss = (one, { workflowName, name }) => {
-    const interceptor = interceptors.indexOf(one);
-    const message = "an interceptor dropped the result of a step; write `return await next()`";
-    warnings.warn(`${interceptor}`, { interceptor, workflowName, step: name }, message);
-  };
-  return (fn) => wrapping.reduceRight((inner, one) => wrap(inner, one, warn), fn);
+export function stepWrapper(interceptors: readonly Interceptor[]): StepWrapper | undefined {
+  if (interceptors.every(({ step }) => step === undefined)) return undefined;
+  return (fn) => interceptors.reduceRight(wrap, fn);
 }
 
-type WarnOfLoss = (interceptor: Interceptor, step: StepContext) => void;
-
-function wrap(fn: StepFn<unknown>, interceptor: Interceptor, warn: WarnOfLoss): StepFn<unknown> {
-  return (step) => {
-    let isCalled = false;
-    let isLate = false;
-    let [hasResult, returnsNothing] = [false, false];
-    const next = async (): Promise<unknown> => {
-      if (isCalled)
-        refuse("next() of an interceptor", "called once", "two calls. To retry, throw an error");
-      isCalled = true;
+function wrap(fn: StepFn<unknown>, interceptor: Interceptor, index: number): StepFn<unknown> {
+  if (interceptor.step === undefined) return fn;
+  return async (step) => {
+    let outcome: StepOutcome | undefined;
+    let stage: "starting" | "waiting" | "ended" = "starting";
+    const call = async (): Promise<unknown> => {
       // The attempt may have timed out, or moved to another node, while the interceptor waited.
-      if (isLate) step.abortSignal.throwIfAborted();
-      const value = await fn(step);
-      hasResult = value !== undefined;
-      // An interceptor that does not await `next()` has returned already.
-      if (hasResult && returnsNothing) warn(interceptor, step);
-      return value;
+      if (stage === "waiting") step.abortSignal.throwIfAborted();
+      return await fn(step);
     };
-    const check = (value: unknown): unknown => {
-      returnsNothing = value === undefined;
-      if (hasResult && returnsNothing) warn(interceptor, step);
-      return value;
+    const next = (): Promise<unknown> => {
+      // The attempt has its outcome, so the step must not run. A rejection would be unhandled, and
+      // end the process.
+      if (stage === "ended") return new Promise(() => {});
+      if (outcome === undefined) return (outcome = StepOutcome.of(call()));
+      const found = "two calls. To retry, throw an error";
+      const field = "next() of an interceptor";
+      return StepOutcome.of(
+        Promise.reject(new InvalidArgumentError({ field, expected: "called once", found })),
+      );
     };
-    const result = interceptor.step?.(step, next);
-    isLate = true;
-    return isThenable(result) ? Promise.resolve(result).then(check) : check(result);
+    let value: unknown;
+    try {
+      value = interceptor.step?.(step, next);
+      stage = "waiting";
+      value = await value;
+    } finally {
+      stage = "ended";
+    }
+    if (value !== undefined) {
+      // An interceptor can replace only an error that it has seen.
+      if (outcome?.isObserved === false) await outcome;
+      return value;
+    }
+    if (outcome !== undefined) return outcome;
+    const field = `interceptors[${index}].step`;
+    const message = `${field} ended without calling next(), so the step has not run. Write \`return next()\`, or return null to skip the step`;
+    throw new InvalidArgumentError({ field, message });
   };
+}
+
+/**
+ * The promise that `next` returns. The attempt reports its rejection, so that is never unhandled,
+ * even in a chain that the interceptor does not return.
+ */
+class StepOutcome<T = unknown> extends Promise<T> {
+  /** True if the promise was awaited or given a handler; both call `then`. */
+  isObserved = false;
+
+  static override get [Symbol.species](): PromiseConstructor {
+    return Promise;
+  }
+
+  static of<T>(source: Promise<T>): StepOutcome<T> {
+    const outcome = new StepOutcome<T>((resolve) => resolve(source));
+    void Promise.prototype.then.call(outcome, undefined, () => {});
+    return outcome;
+  }
+
+  // oxlint-disable-next-line unicorn/no-thenable -- a promise has one
+  override then<A = T, B = never>(
+    onFulfilled?: ((value: T) => A | PromiseLike<A>) | null,
+    onRejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    this.isObserved = true;
+    return StepOutcome.of(super.then(onFulfilled, onRejected));
+  }
 }
 
 function refuse(field: string, expected: string, found: string): never {

@@ -36,7 +36,7 @@ test("each model and tool call is wrapped once, with the run's metadata", async 
 
 test.each([
   { name: "wraps", change: (data: unknown): unknown => ({ data }) },
-  { name: "drops", change: () => undefined },
+  { name: "drops", change: () => null },
 ])(
   "an interceptor that $name results sees only real calls, and changes no approval",
   async ({ change }) => {

@@ -13,7 +13,6 @@ import {
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { errorOf } from "../../../support/promises.ts";
-import { type LogLine, recordingLogger } from "../../../support/recording-logger.ts";
 import { describeModes, MODES, openIn } from "../support/modes.ts";
 
 const tenants = new AsyncLocalStorage<string | undefined>();
@@ -241,6 +240,72 @@ describe("interceptors", () => {
     expect(await tenants.run("acme", () => runtime.runWorkflow(one))).toBe("acme");
   });
 
+  type Wrap = NonNullable<Interceptor["step"]>;
+
+  /**
+   * Returns the result or the error's message, for a step that pays and for one that is declined.
+   */
+  async function outcomesWith(step: Wrap): Promise<unknown[]> {
+    let isDeclined = false;
+    const one = stepping(() => (isDeclined ? Promise.reject(new Error("declined")) : "receipt"));
+    await using runtime = await TestRuntime.open({
+      workflows: [one],
+      interceptors: [tenancy, { step }],
+    });
+    const run = () => runtime.runWorkflow(one).catch(({ cause }) => cause.cause.message);
+    const paid = await run();
+    isDeclined = true;
+    return [paid, await run()];
+  }
+
+  test.each<[string, Wrap]>([
+    ["return", async (_, next) => void (await next())],
+    ["await", (_, next) => void next()],
+    ["return a chain", (_, next) => void next().then(String).finally(String)],
+    [
+      "await it before other work",
+      async (_, next) => void (await [next(), new Promise(setImmediate)][1]),
+    ],
+    ["throw again", (_, next) => next().catch(() => {})],
+  ])("leave the step's outcome if they do not %s", async (_, step) => {
+    expect(await outcomesWith(step)).toEqual(["receipt", "declined"]);
+  });
+
+  test.each<[string, Wrap, unknown[]]>([
+    ["drop a result", (_, next) => next().then(() => null), [null, "declined"]],
+    ["replace an error", (_, next) => next().catch(() => "later"), ["receipt", "later"]],
+    ["answer from a cache", () => "cached", ["cached", "cached"]],
+    ["not hide an error that they have not seen", (_, next) => [next()].length, [1, "declined"]],
+  ])("with a value of their own can %s", async (_, step, expected) => {
+    expect(await outcomesWith(step)).toEqual(expected);
+  });
+
+  test.each<[string, () => void]>([
+    ["nothing", () => {}],
+    ["an error", () => JSON.parse("")],
+  ])(
+    "that end with %s before next() fail the attempt, and cannot call it later",
+    async (name, end) => {
+      const one = stepping(() => 1);
+      const gate = Promise.withResolvers<void>();
+      const step: Wrap = (_, call) => {
+        void gate.promise.then(call);
+        end();
+      };
+      await using runtime = await TestRuntime.open({
+        workflows: [one],
+        interceptors: [{ metadata: () => ({}) }, { step }],
+      });
+      const { message } = await errorOf(runtime.runWorkflow(one));
+      expect(message).toMatch(
+        name === "nothing" ? /interceptors\[1]\.step.*return next\(\)/ : /JSON/,
+      );
+      gate.resolve();
+      await runtime.sleep("1s");
+      expect(runtime.executions("only")).toBe(0);
+    },
+  );
+
   test("cannot call a step twice", async () => {
     const one = stepping(() => 1);
     const twice: Interceptor = { step: (_step, call) => call().then(call) };
@@ -314,28 +379,4 @@ describe("metadata", () => {
     expect(error.message).toContain("at most 8192 bytes");
     expect(runtime.executions("look")).toBe(1);
   });
-});
-
-test.each<[string, number, NonNullable<Interceptor["step"]>, () => unknown]>([
-  ["drops the result", 1, async (_, next) => void (await next()), () => 0],
-  ["does not await the result", 1, (_, next) => void next(), () => 0],
-  ["returns the result", 0, (_, next) => next(), () => 0],
-  ["replaces the result", 0, (_, next) => next().then(() => null), () => 0],
-  ["wraps steps without a result", 0, async (_, next) => void (await next()), () => {}],
-  ["skips the step", 0, () => {}, () => 0],
-  ["ignores an error", 0, (_, next) => next().catch(() => {}), () => Promise.reject(new Error())],
-])("an interceptor that %s gets %d warnings", async (_, count, step, fn) => {
-  const lines: LogLine[] = [];
-  const two = defineWorkflow({ name: "two", version: 1 }, async (ctx) => {
-    for (const name of ["a", "b"]) await ctx.step(name, fn);
-  });
-  const interceptors: Interceptor[] = [{ step: (_step, next) => next() }, { step }];
-  const logger = recordingLogger(lines);
-  await using runtime = await TestRuntime.open({ workflows: [two], interceptors, logger });
-  await Promise.all([runtime.runWorkflow(two), runtime.runWorkflow(two)]);
-  const warning = {
-    fields: { interceptor: 1, step: "a" },
-    message: expect.stringContaining("return await next()"),
-  };
-  expect(lines.filter(({ level }) => level === "warn")).toMatchObject(count === 0 ? [] : [warning]);
 });
