@@ -19,8 +19,21 @@ test.each([
     "the variable",
     undefined,
     "b.test:7481, c.test",
-    ["http://b.test:7481/", "http://c.test/"],
+    ["https://b.test:7481/", "https://c.test/"],
     "RAFTWORK_URL",
+  ],
+  [
+    "a loopback host or a scheme",
+    "localhost:1,127.0.0.2:2,[::1]:3/a,http://b.test,127.0.0.1.test:80",
+    undefined,
+    [
+      "http://localhost:1/",
+      "http://127.0.0.2:2/",
+      "http://[::1]:3/a/",
+      "http://b.test/",
+      "https://127.0.0.1.test:80/",
+    ],
+    "--url",
   ],
 ])("%s names the address", async (_name, flag, variable, urls, from) => {
   const found = await serverAddresses({ url: flag }, { RAFTWORK_URL: variable });
@@ -83,6 +96,12 @@ test("when no node responds, the error names the address and the reason", async 
   });
   const named = await ApiClient.open({ url: "a.test" });
   await expect(named.request("/cluster")).rejects.toThrow("The address came from --url.");
+});
+
+test("when a server does not speak TLS, the error says to write http://", async () => {
+  vi.stubGlobal("fetch", () => Promise.reject(failing("ERR_SSL_WRONG_VERSION_NUMBER")));
+  const client = await ApiClient.open({ url: "a.test:7480" });
+  await expect(client.request("/cluster")).rejects.toThrow(/a.test:7480 \(.*write http:\/\//);
 });
 
 test("a change whose response is lost goes to the next node with the same request id", async () => {

@@ -1,5 +1,6 @@
 /** Resolves the address of the server that a command calls. */
 import { resolve } from "node:path";
+import { isLoopback } from "../../replication/transport/base/address.ts";
 import { expandHome } from "../../runtime/options/option-expansion.ts";
 import { readServerFile } from "../../server/server-file.ts";
 import { CommandError, EXIT } from "./command-error.ts";
@@ -110,11 +111,11 @@ export function parseUrls(text: string, from: string): URL[] {
 }
 
 function parseUrl(text: string, from: string): URL {
-  const full = /^[a-z][a-z+.-]*:\/\//i.test(text) ? text : `http://${text}`;
+  const full = /^[a-z][a-z+.-]*:\/\//i.test(text) ? text : withScheme(text);
   const url = URL.canParse(full) ? new URL(full) : null;
   const hasLogin = url !== null && url.username + url.password !== "";
   if (url === null || text === "" || hasLogin || !/^https?:$/.test(url.protocol)) {
-    const expected = "a URL such as http://10.0.0.1:7480, or several separated by commas";
+    const expected = "a URL such as https://flows.example.com, or several separated by commas";
     // Do not print an address that may contain a password.
     const found = hasLogin ? "one with credentials" : text || "none";
     throw new CommandError(`${from}: expected ${expected}, found ${found}`, EXIT.usage);
@@ -123,4 +124,10 @@ function parseUrl(text: string, from: string): URL {
   url.hash = "";
   if (!url.pathname.endsWith("/")) url.pathname += "/";
   return url;
+}
+
+/** A token crosses the network in plain text only if the user has written `http://`. */
+function withScheme(address: string): string {
+  const host = URL.parse(`http://${address}`)?.hostname ?? "";
+  return `${isLoopback(host) ? "http" : "https"}://${address}`;
 }
