@@ -139,7 +139,7 @@ export class Access {
   ): Promise<{ readonly token: KnownToken; readonly session: string }> {
     const { tokens } = this.#options;
     const token = await this.#tokenOf(text, this.addressOf(request, env));
-    return { token, session: tokens?.session(token) ?? "" };
+    return { token, session: tokens?.session(token, text) ?? "" };
   }
 
   /** Returns true if the browser uses TLS. Only then does it store a `Secure` cookie. */
