@@ -29,6 +29,7 @@ import { NewConnections } from "./new-connections.ts";
 import { OpenRequests } from "./open-requests.ts";
 import { PageFiles } from "./page-files.ts";
 import { ChangeFeed } from "./reads/changes.ts";
+import { withBody } from "./request-body.ts";
 import { ROUTES } from "./routes/routes.ts";
 import { BulkOperations } from "./routes/runs/bulk-operations.ts";
 import { writeServerFile } from "./server-file.ts";
@@ -233,21 +234,6 @@ function warnWithoutAuth(
     warn();
     return fetch(...call);
   };
-}
-
-/**
- * If a framework has read the body already, stores it where Hono looks for it: in `rawBody`, as a
- * Buffer.
- */
-function withBody(
-  incoming: IncomingMessage & { readonly body?: unknown; rawBody?: unknown },
-): IncomingMessage {
-  const { body, readableEnded, rawBody } = incoming;
-  if (!readableEnded || rawBody instanceof Buffer) return incoming;
-  const raw = [rawBody, body].find((one) => typeof one === "string" || one instanceof Uint8Array);
-  if (raw !== undefined) incoming.rawBody = Buffer.from(raw);
-  else if (body !== undefined) incoming.rawBody = Buffer.from(JSON.stringify(body));
-  return incoming;
 }
 
 /** The parts of a server that watch its node until they are closed. */

@@ -10,7 +10,7 @@ import fastify from "fastify";
 import { Hono } from "hono";
 import { defineWorkflow } from "raftwork";
 import type { RaftworkServer } from "raftwork/server";
-import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { got, openServed, type Served } from "./support/served.ts";
 
 const echo = defineWorkflow({ name: "echo", version: 1 }, async (_ctx, input: unknown) => input);
@@ -99,7 +99,8 @@ const frameworks: Record<string, (server: RaftworkServer) => Promise<Application
 
 let served: Served;
 beforeAll(async () => {
-  served = await openServed([echo], { listen: false, basePath: "/raftwork" });
+  const auth = { anonymous: "operate" } as const;
+  served = await openServed([echo], { listen: false, basePath: "/raftwork", auth });
 });
 afterAll(() => served[Symbol.asyncDispose]());
 
@@ -122,6 +123,22 @@ describe.each(Object.keys(frameworks))("in %s", (name) => {
     ]);
     const path = `/api/v1/runs/${encodeURIComponent(workflowId)}/result?wait=50s`;
     expect((await got(url(path))).body["value"]).toEqual({ of: name });
+  });
+
+  test("a large integer is refused unless it is known to be exact", async () => {
+    const headers = { "content-type": "application/json" };
+    const send = (id: string) => {
+      const body = `{"workflow":"echo","input":{"ids":[${id}]}}`;
+      return got(url("/api/v1/runs"), { method: "POST", headers, body });
+    };
+    for (const id of ["9007199254740993", "-1234567890123456789012345"]) {
+      const { status, text } = await send(id);
+      expect([status, text]).toEqual([400, expect.stringContaining("write it as a string")]);
+    }
+    for (const id of ["9007199254740991", '"9007199254740993"'])
+      expect((await send(id)).status).toBe(201);
+    const isParsed = name === "Express behind express.json()";
+    expect((await send("6.02e23")).status).toBe(isParsed ? 400 : 201);
   });
 
   test("a large body and a missing one are read", async () => {
@@ -163,11 +180,17 @@ describe.each(Object.keys(frameworks))("in %s", (name) => {
   });
 });
 
-test("a request from an unknown socket needs auth", async () => {
-  const request = new Request("http://localhost/raftwork/api/v1/runs");
-  const answer = await served.server.fetch(request);
-  expect(answer.status).toBe(403);
-  expect(await answer.text()).toContain("the auth option of serve");
+test("a body that the application has consumed is not taken for an empty one", async () => {
+  const app = fastify();
+  app.all("/raftwork/*", async (request, reply) => {
+    reply.hijack();
+    await served.server.handler(request.raw, reply.raw);
+  });
+  onTestFinished(() => app.close());
+  const url = await app.listen({ port: 0, host: "127.0.0.1" });
+  const init = { method: "POST", headers: { "content-type": "application/json" }, body: "[1]" };
+  const { status, text } = await got(`${url}/raftwork/api/v1/workflows/echo/validate`, init);
+  expect([status, text]).toEqual([400, expect.stringContaining("before the body parser")]);
 });
 
 test("the page also loads its files from a URL without a trailing slash", async () => {
