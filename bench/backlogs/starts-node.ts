@@ -23,7 +23,7 @@ const runtime = await WorkflowRuntime.open({
   logLevel: "error",
 });
 await runtime.getQueue("paused").pause();
-const { url } = await serve(runtime, { port: 0 });
+const { url } = await serve(runtime, { port: 0, auth: { anonymous: "admin" } });
 
 async function startJobs(count: number): Promise<object> {
   const starts = mails(count);

@@ -140,7 +140,7 @@ export async function measureDashboard(runs: number): Promise<Figure[]> {
     }
     // Opened again, so that the runs are on disk and the server has not seen them.
     await using runtime = await WorkflowRuntime.open({ ...options, logLevel: "silent" });
-    const { url } = await serve(runtime, { port: 0 });
+    const { url } = await serve(runtime, { port: 0, auth: { anonymous: "admin" } });
     const send = async <T>(path: string, body?: object): Promise<T> => {
       client.send({ url: `${url}api/v1${path}`, body: JSON.stringify(body) });
       const [{ ok, text }] = (await once(client, "message")) as [{ ok: boolean; text: string }];

@@ -42,7 +42,7 @@ async function deleteCause(url: string): Promise<void> {
 async function measure(runtime: WorkflowRuntime, runs: number): Promise<Figure[]> {
   runtime.registerWorkflow(parse);
   runtime.registerWorkflow(folder);
-  const { url } = await serve(runtime, { port: 0 });
+  const { url } = await serve(runtime, { port: 0, auth: { anonymous: "admin" } });
   // The first call of fetch loads its module, which is not the node's work.
   await fetch(url);
   const fail = () =>

@@ -102,7 +102,7 @@ export async function measureGraphPage(executions: number): Promise<Figure[]> {
         if (index > executions + 1) break;
     }
     await using runtime = await WorkflowRuntime.open(options);
-    const { url } = await serve(runtime, { port: 0 });
+    const { url } = await serve(runtime, { port: 0, auth: { anonymous: "admin" } });
     const stop = watchMainThread();
     const args = ["--import", "tsx", "--input-type=module", "--eval", VISIT, url, `${executions}`];
     const cwd = fileURLToPath(new URL("../..", import.meta.url));

@@ -102,7 +102,7 @@ async function measure(plan: Plan, bytes: number): Promise<[string, number, stri
     }
     // Opened again, so that the history is on disk and the server has not seen it.
     await using runtime = await WorkflowRuntime.open(options);
-    const { url } = await serve(runtime, { port: 0 });
+    const { url } = await serve(runtime, { port: 0, auth: { anonymous: "admin" } });
     const stop = watchMainThread();
     const from = performance.now();
     const args = ["--input-type=module", "--eval", CLIENT, url];

@@ -82,6 +82,7 @@ export async function measureBackup(megabytes: number): Promise<Figure[]> {
     await fillNode(at("old"), runs, keyFile);
     const start = ["start", at("workflows.mjs"), "--data-dir", at("old"), "--server-port", "0"];
     const node = spawn(process.execPath, [COMMAND, ...start, ...keyFlags], {
+      env: { ...process.env, RAFTWORK_SERVER_AUTH_ANONYMOUS: "admin" },
       stdio: ["ignore", "pipe", "inherit"],
     });
     const exited = once(node, "exit");

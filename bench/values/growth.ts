@@ -126,7 +126,7 @@ async function measureBatches(
 }
 
 async function untilEvicted(name: string, runtime: WorkflowRuntime): Promise<void> {
-  await using server = await serve(runtime, { host: "127.0.0.1", port: 0 });
+  await using server = await serve(runtime, { port: 0, auth: { anonymous: "admin" } });
   for (let check = 0; check < EVICTION_CHECKS_MAX; check += 1) {
     await delay(IDLE_EVICTION_MS / 2);
     const metrics = await (await fetch(new URL("/metrics", server.url))).text();

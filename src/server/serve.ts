@@ -12,9 +12,8 @@ import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError, ListenFailedError } from "../errors/index.ts";
 import { ExpiryWatch } from "../replication/transport/grpc/certificate-expiry.ts";
 import { insideOf, type WorkflowRuntime } from "../runtime/workflow-runtime.ts";
-import { OnceWarnings } from "../util/base/logger.ts";
 import { detached } from "../util/system/async-context.ts";
-import { Access, isProxied, type RequestBindings } from "./access/access.ts";
+import { Access, authRequired, isProxied, type RequestBindings } from "./access/access.ts";
 import {
   asPem,
   type CheckedOptions,
@@ -28,6 +27,7 @@ import { ServedNode } from "./base/served-node.ts";
 import { NewConnections } from "./new-connections.ts";
 import { OpenRequests } from "./open-requests.ts";
 import { PageFiles } from "./page-files.ts";
+import { problemResponse } from "./problems.ts";
 import { ChangeFeed } from "./reads/changes.ts";
 import { withBody } from "./request-body.ts";
 import { ROUTES } from "./routes/routes.ts";
@@ -37,9 +37,6 @@ import { Causes } from "./stats/causes.ts";
 import { Figures } from "./stats/figures.ts";
 import { Health } from "./stats/health.ts";
 import { Metrics } from "./stats/metrics.ts";
-
-const NO_AUTH =
-  "the server has no auth: every caller that a proxy on this machine lets through may do everything; set auth.tokensFile or auth.authenticate";
 
 /** The HTTP server of a node, as {@link serve} returns it. */
 export interface RaftworkServer extends AsyncDisposable {
@@ -52,8 +49,8 @@ export interface RaftworkServer extends AsyncDisposable {
    * Handles a request of the Fetch API, so that you can mount the server in Hono, Next.js and
    * similar frameworks. Errors become responses.
    *
-   * A server without `auth` answers only local callers. To recognize them, it needs the request of
-   * `node:http` as `env.incoming`, which Hono provides.
+   * It requires `auth`. To know the caller's address, the server needs the request of `node:http`
+   * as `env.incoming`, which Hono provides.
    *
    * @example
    * ```ts
@@ -68,7 +65,7 @@ export interface RaftworkServer extends AsyncDisposable {
   readonly fetch: (request: Request, env?: object) => Promise<Response>;
   /**
    * Handles a request of `node:http`, so that you can mount the server in Express or Fastify. Mount
-   * it at its `basePath`. Errors become responses.
+   * it at its `basePath`. It requires `auth`. Errors become responses.
    *
    * @example
    * ```ts
@@ -98,7 +95,8 @@ export interface RaftworkServer extends AsyncDisposable {
  * closes with the runtime.
  *
  * @throws {InvalidArgumentError} for an unknown option, a value out of range, or a non-loopback
- * address without `auth` and `tls`. Also if the file of the tokens or of the audit key cannot be
+ * address without `auth` and `tls`. Also without `auth` if the server is mounted, is behind a proxy
+ * or runs in production, if the file of the tokens or of the audit key cannot be
  * read or is invalid, and for a test runtime.
  * @throws {ListenFailedError} if the server cannot listen, for example because the port is in use.
  * @example
@@ -147,8 +145,7 @@ export async function serve(
     editor: checked.editor,
     basePath,
   });
-  const warnings = new OnceWarnings(core.logger);
-  const { ownPort, fetch } = handlersOf(app, checked, () => warnings.warn("", {}, NO_AUTH));
+  const { ownPort, mounted } = handlersOf(app, checked);
   const listening = checked.listen
     ? await detached(() => Listening.open(checked, ownPort)).catch((error: unknown) => {
         watchers.close();
@@ -171,28 +168,24 @@ export async function serve(
   );
   const url = publicUrl?.href ?? listening?.url ?? basePath;
   core.logger.info({ url }, "the node is served");
-  const mounted = warnWithoutAuth(fetch, checked, () => warnings.warn("", { url }, NO_AUTH));
   return { url, ...mountsOf(mounted), close, [Symbol.asyncDispose]: close };
 }
 
-/**
- * Returns the handlers of the server's own port and of its mounts. Both call `warn` for a request
- * from a proxy if there is no `auth`.
- */
+/** Returns the handlers of the server's own port and of its mounts. */
 function handlersOf(
   app: ServerApp,
   { auth, sharedRequests }: CheckedOptions,
-  warn: () => void,
-): Record<"ownPort" | "fetch", RequestHandler> {
-  const handlerOf =
-    (isSharing: boolean): RequestHandler =>
-    (request, env, outgoing) => {
-      if (auth === null && isProxied(request, env)) warn();
-      return app.fetch(request, env, outgoing, isSharing);
-    };
+): Record<"ownPort" | "mounted", RequestHandler> {
+  const isAlways = sharedRequests === "always";
   return {
-    ownPort: handlerOf(sharedRequests !== "never"),
-    fetch: handlerOf(sharedRequests === "always"),
+    ownPort: (request, env, outgoing) => {
+      const isSharing = isAlways || (sharedRequests === "direct" && !isProxied(request, env));
+      return app.fetch(request, env, outgoing, isSharing);
+    },
+    mounted: (request, env, outgoing) =>
+      auth === null
+        ? Promise.resolve(problemResponse(authRequired("to a mounted server", "none")))
+        : app.fetch(request, env, outgoing, isAlways),
   };
 }
 
@@ -215,24 +208,6 @@ function forAdapter(fetch: RequestHandler): Parameters<typeof getRequestListener
     const answer = (): Promise<Response> => fetch(request, env, env.outgoing as ServerResponse);
     // The adapters of cloud functions may pass a request without a socket.
     return connections.hold(env.incoming.socket ?? env)?.then(answer) ?? answer();
-  };
-}
-
-/**
- * Warns if there is no `auth`: now if the options show a proxy or a mount, otherwise when the
- * returned handler is called.
- */
-function warnWithoutAuth(
-  fetch: RequestHandler,
-  options: CheckedOptions,
-  warn: () => void,
-): RequestHandler {
-  if (options.auth !== null) return fetch;
-  const { publicUrl, tls } = options;
-  if (!options.listen || publicUrl !== null || tls === "terminatedElsewhere") warn();
-  return (...call) => {
-    warn();
-    return fetch(...call);
   };
 }
 

@@ -79,3 +79,23 @@ test("check and replay read a directory although a variable of the configuration
   const command = "raftwork replay app/other.mts --data-dir data --config unset.yaml";
   expect(await shell.run(command)).toMatch(REPLAYED);
 });
+
+test("in production, start opens no node until the server's callers are configured", async () => {
+  const stop = "process.stdout.write = (text) => { console.error(text); process.exit(0); };";
+  await write("app/served.ts", `${WORKFLOWS}\n${stop}`);
+  await write("auth.yaml", "server.auth.anonymous: metrics");
+  const start = (variables: Record<string, string>): Promise<string> =>
+    shell.run("raftwork start app/served.ts --server-port 0 --data-dir $PWD/data", {
+      NODE_ENV: "production",
+      RAFTWORK_LOG_LEVEL: "info",
+      ...variables,
+    });
+  expect(await start({})).toMatch(
+    /^[^\n]*RAFTWORK_SERVER_AUTH_TOKENS_FILE.*RAFTWORK_SERVER_AUTH_ANONYMOUS=none.*\n\[exit code 2/,
+  );
+  expect(await start({ RAFTWORK_SERVER_AUTH_TOKENS_FILE: "missing.yaml" })).toMatch(
+    /^[^\n]*tokensFile.*ENOENT.*raftwork token create.*\n\[exit code 2/,
+  );
+  expect(await start({ RAFTWORK_SERVER_AUTH_ANONYMOUS: "none" })).toContain("is up");
+  expect(await start({ RAFTWORK_CONFIG: "auth.yaml" })).toContain("is up");
+});

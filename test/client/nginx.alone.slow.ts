@@ -80,3 +80,17 @@ test.each([403, 444, 503])(
     expect(paths.filter((path) => path.endsWith("/signals/add"))).toHaveLength(301);
   },
 );
+
+test.each([
+  { what: "speaks HTTP/1.0", settings: "proxy_http_version 1.0;" },
+  { what: "names the client", settings: "proxy_http_version 1.1; proxy_set_header X-Real-IP ::1;" },
+])("if nginx $what, a busy client does not pass its rule for a URL", async ({ settings }) => {
+  const auth = { anonymous: "operate" } as const;
+  const [node, port] = await Promise.all([openNode({ auth }), reservePort()]);
+  const rule = "location = /api/v1/runs { return 403; }";
+  const site = `${settings} ${rule} location / { proxy_pass ${node.url}; }`;
+  await startNginx(`server { listen 127.0.0.1:${port}; ${site} }`, port);
+  const { client } = await warmClient(`http://127.0.0.1:${port}/`);
+  await Promise.allSettled(numbers(4).map((n) => client.startWorkflow(double, n)));
+  expect(node.audit()).toEqual([]);
+});

@@ -8,6 +8,7 @@ import { connect } from "raftwork/client";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { newToken } from "../../src/server/access/tokens.ts";
 import { temporaryDirectory } from "../support/processes/directories.ts";
+import { reservePort } from "../support/processes/ports.ts";
 import { errorOf } from "../support/promises.ts";
 import { inSpan, pathsOf, registerSdk } from "../support/spans.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
@@ -272,9 +273,15 @@ describe("a call keeps a request of its own", () => {
   );
 
   const authenticate = () => ({ name: "app", role: "operate" }) as const;
+  const auth = { anonymous: "operate" } as const;
   test.each([
     { options: { sharedRequests: false }, isServed: false },
     { options: { auth: { authenticate } }, isServed: false },
+    { options: { auth, tls: "terminatedElsewhere" as const }, isServed: false },
+    {
+      options: { auth, tls: "terminatedElsewhere" as const, sharedRequests: true },
+      isServed: true,
+    },
     { options: { auth: { authenticate }, sharedRequests: true }, isServed: true },
   ])("unless the server takes shared ones: $options", async ({ options, isServed }) => {
     const node = await openNode(options);
@@ -282,6 +289,14 @@ describe("a call keeps a request of its own", () => {
     await Promise.all(numbers(2).map((n) => client.startWorkflow(double, n)));
     expect(paths).toEqual(isServed ? ["/calls"] : ["/runs", "/runs"]);
     expect((await node.post("/calls", {})).status).toBe(isServed ? 400 : 404);
+  });
+
+  test("if the server has a public URL", async () => {
+    const port = await reservePort();
+    await openNode({ auth, port, publicUrl: "https://flows.test/" });
+    const { client, paths } = await warmClient(`http://127.0.0.1:${port}/`);
+    await Promise.all(numbers(2).map((n) => client.startWorkflow(double, n)));
+    expect(paths).toEqual(["/runs", "/runs"]);
   });
 });
 

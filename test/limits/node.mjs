@@ -33,4 +33,4 @@ process.on("message", ({ fixture, entry, index }) => {
   );
 });
 process.on("disconnect", () => process.exit(1));
-process.send({ url: (await serve(api, { port: 0 })).url });
+process.send({ url: (await serve(api, { port: 0, auth: { anonymous: "admin" } })).url });

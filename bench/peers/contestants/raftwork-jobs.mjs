@@ -46,7 +46,9 @@ export async function startWorker({ packed, directory, producer }, { work, concu
     busyPoll: false,
   });
   const server =
-    producer === "remote" ? await require("raftwork/server").serve(runtime, { port: 0 }) : database;
+    producer === "remote"
+      ? await require("raftwork/server").serve(runtime, { port: 0, auth: { anonymous: "admin" } })
+      : database;
   const queue = runtime.getQueue("jobs");
   return {
     ...producerOf(runtime),

@@ -15,7 +15,7 @@ const WorkflowsModule = RaftworkModule.forRootAsync({
   useFactory: () => ({
     log: postgresLog({ url: config.databaseUrl, schema: config.raftworkSchema, archive: true }),
     workflows: [FulfilOrder, SalesReport],
-    server: { port: config.dashboardPort },
+    server: { port: config.dashboardPort, auth: config.dashboardAuth },
     drain: "20s", // for running steps, at a shutdown
   }),
 });

@@ -28,6 +28,7 @@ export class OrdersController {
   private readonly inbox = inbox({ schema: config.raftworkSchema });
   private readonly workers = connect({
     urls: `http://127.0.0.1:${config.dashboardPort}`,
+    token: config.apiToken,
     callTimeout: "500ms",
   });
 

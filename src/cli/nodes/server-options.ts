@@ -11,6 +11,9 @@ import { InvalidArgumentError } from "../../errors/index.ts";
 import { checkServeOptions, type ServeOptions } from "../../server/access/serve-options.ts";
 import { fileText } from "../../util/text/file-text.ts";
 
+const AUTH_ADVICE =
+  "Set RAFTWORK_SERVER_AUTH_TOKENS_FILE (server.auth.tokensFile) to a file with the lines that `raftwork token create` prints. To serve only the probes, set RAFTWORK_SERVER_AUTH_ANONYMOUS=none (server.auth.anonymous), or =metrics for the metrics too";
+
 /**
  * Returns the options for `serve`; null if the server is disabled.
  *
@@ -21,7 +24,7 @@ export async function loadServeOptions(config: ServerConfig): Promise<ServeOptio
   if (!listen) return null;
   // The cast is safe: `checkServeOptions` refuses invalid values.
   const options = { ...plain, tls: await loadTls({ certFile, keyFile, tls }) } as ServeOptions;
-  checkServeOptions(options);
+  checkServeOptions(options, AUTH_ADVICE);
   return options;
 }
 

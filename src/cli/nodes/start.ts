@@ -20,6 +20,7 @@ import { STOP_SIGNALS } from "../../runtime/host/closing-signals.ts";
 import { checkOptions } from "../../runtime/options.ts";
 import { WorkflowRuntime } from "../../runtime/workflow-runtime.ts";
 import type { ServeOptions } from "../../server/access/serve-options.ts";
+import { Tokens } from "../../server/access/tokens.ts";
 import { serve } from "../../server/serve.ts";
 import type { Logger } from "../../util/base/logger.ts";
 import { importModule } from "../../util/system/import-module.cjs";
@@ -35,6 +36,8 @@ export async function start(module: string, flags: ConfigFlags): Promise<void> {
   const { logger } = checkOptions(options, process.env);
   for (const warning of warnings) logger.warn({ warning }, "check this option");
   const served = await loadServeOptions(server);
+  // A node that has opened starts steps, so a fault of the tokens file must be found first.
+  if (served?.auth?.tokensFile !== undefined) await Tokens.open(served.auth.tokensFile, logger);
   const workflows = await loadWorkflows(module);
   const exported = await load(module);
   // The exports of a CommonJS module are in its default export.

@@ -2,12 +2,12 @@
  * Authentication and authorization of requests.
  *
  * Without `auth`, local callers may do everything and all others are refused: a request must arrive
- * over loopback and have a local name as its host, so that a page of another site cannot direct a
- * browser here. Unless `publicUrl` declares a proxy, its forwarding headers must not name another
- * machine either.
+ * at the server's own port over loopback, and show no sign of a proxy. A local request without
+ * credentials must also ask for a known host, so that a page of another site cannot direct a
+ * browser here (DNS rebinding).
  */
 import type { IncomingMessage } from "node:http";
-import { isIP } from "node:net";
+import { isIP, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { parse as parseCookies } from "hono/utils/cookie";
 import type { RateLimiterMemory } from "rate-limiter-flexible";
@@ -28,7 +28,7 @@ import { mayDo } from "./tokens.ts";
 export interface RequestBindings {
   /** The node:http request. */
   readonly incoming?:
-    | Pick<IncomingMessage, "socket" | "httpVersionMajor" | "readableFlowing">
+    | Pick<IncomingMessage, "socket" | "httpVersion" | "httpVersionMajor" | "readableFlowing">
     | undefined;
 }
 
@@ -46,11 +46,11 @@ const AUTHENTICATE_INTERVAL_MS = 15_000;
 /** Headers in which proxies name the client, besides `forwarded`. */
 const CLIENT_HEADERS = ["x-forwarded-for", "x-real-ip", "x-client-ip", "cf-connecting-ip"];
 
-const LOCAL_NAME = /^(localhost|127\.0\.0\.1|\[::1\])$/i;
+const LOCAL_NAME = /^(localhost|127(\.\d+){3}|\[::1\])$/i;
 const LOCAL_ADDRESS = /^(::ffff:)?127\.|^::1$/;
 
 export interface AccessOptions
-  extends Pick<CheckedOptions, "auth" | "cors" | "publicUrl" | "tls" | "values"> {
+  extends Pick<CheckedOptions, "auth" | "cors" | "isOnNetwork" | "publicUrl" | "tls" | "values"> {
   /** Null if there is no tokens file. */
   readonly tokens: Tokens | null;
 }
@@ -173,7 +173,12 @@ export class Access {
     const client = this.#clientOf(env);
     if (client !== null) return this.#admitNamed(client);
     const { anonymous = "none" } = auth;
-    return anonymous === "none" ? null : { name: "anonymous", role: anonymous, hasSession: false };
+    if (anonymous === "none") return null;
+    // A framework may hide the socket, and the request may then be a local one.
+    const socket = env.incoming?.socket;
+    const mayBeLocal = socket?.remoteAddress === undefined || isOverLoopback(socket);
+    if (mayBeLocal && !this.#options.isOnNetwork) this.#checkHost(request);
+    return { name: "anonymous", role: anonymous, hasSession: false };
   }
 
   /**
@@ -196,28 +201,22 @@ export class Access {
     return { name, role, hasSession: false, rate: admitted };
   }
 
-  #localCaller(request: Request, { incoming }: RequestBindings): Caller {
-    const socket = incoming?.socket;
-    const isLocal =
-      LOCAL_ADDRESS.test(socket?.remoteAddress ?? "") &&
-      LOCAL_ADDRESS.test(socket?.localAddress ?? "");
-    if (!isLocal) {
-      const expected = "the auth option of serve, which requests from other machines require";
-      throw new RequestRefusedError({ status: 403, expected, found: "none" });
-    }
+  #localCaller(request: Request, env: RequestBindings): Caller {
+    if (!isOverLoopback(env.incoming?.socket)) throw authRequired("from other machines", "none");
+    if (isHttp10(env)) throw authRequired("through a proxy", "none, and a request in HTTP/1.0");
     const forwarded = forwardedFor(request).find((address) => !LOCAL_ADDRESS.test(address));
-    if (forwarded !== undefined && this.#options.publicUrl === null) {
-      const expected =
-        "the auth option of serve, which requests through a proxy require: auth.tokensFile, or auth.authenticate behind your own login";
-      const found = `none, and a request for ${JSON.stringify(forwarded)}`;
-      throw new RequestRefusedError({ status: 403, expected, found });
-    }
-    const { host, hostname } = hostOf(request);
-    if (!LOCAL_NAME.test(hostname) && host !== this.#options.publicUrl?.host) {
-      const expected = "the host localhost, 127.0.0.1, [::1] or that of publicUrl";
-      throw new RequestRefusedError({ status: 421, expected, found: JSON.stringify(host) });
-    }
+    if (forwarded !== undefined)
+      throw authRequired("through a proxy", `none, and a request for ${JSON.stringify(forwarded)}`);
+    this.#checkHost(request);
     return { name: "this machine", role: "admin", hasSession: false };
+  }
+
+  #checkHost(request: Request): void {
+    const { host, hostname } = hostOf(request);
+    if (LOCAL_NAME.test(hostname) || host === this.#options.publicUrl?.host) return;
+    const expected =
+      "the host localhost, 127.0.0.1, [::1] or that of the option publicUrl in a request without credentials";
+    throw new RequestRefusedError({ status: 421, expected, found: JSON.stringify(host) });
   }
 
   async #tokenOf(token: string, address: string): Promise<KnownToken> {
@@ -287,13 +286,25 @@ function isBare({ headers }: Request): boolean {
   return !hasBody && !headers.has("content-type");
 }
 
-/**
- * True for a browser's request in HTTP/1.0, which only a proxy sends. nginx does so unless it is
- * configured, and names no client.
- */
-export function isProxied({ headers }: Request, env: RequestBindings | undefined): boolean {
-  const { httpVersion } = Object(env?.incoming) as Partial<IncomingMessage>;
-  return httpVersion === "1.0" && headers.get("user-agent")?.startsWith("Mozilla/") === true;
+/** Returns the refusal of a request that a server without `auth` must not answer. */
+export function authRequired(requests: string, found: string): RequestRefusedError {
+  const expected = `the auth option of serve, which requests ${requests} require: auth.tokensFile, or auth.authenticate behind your own login`;
+  return new RequestRefusedError({ status: 403, expected, found });
+}
+
+function isOverLoopback(socket: Socket | undefined): boolean {
+  const { remoteAddress = "", localAddress = "" } = socket ?? {};
+  return LOCAL_ADDRESS.test(remoteAddress) && LOCAL_ADDRESS.test(localAddress);
+}
+
+/** True if a request shows that it has passed a proxy. Not every proxy leaves a sign. */
+export function isProxied(request: Request, env: RequestBindings | undefined): boolean {
+  return isHttp10(env) || forwardedFor(request).length > 0;
+}
+
+/** Unless it is configured, nginx before 1.29.7 speaks HTTP/1.0, and names no client. */
+function isHttp10(env: RequestBindings | undefined): boolean {
+  return env?.incoming?.httpVersion === "1.0";
 }
 
 /** Returns every client address that the forwarding headers name. */

@@ -4,18 +4,17 @@
  */
 import { writeFileSync } from "node:fs";
 import { request } from "node:http";
-import { connect } from "node:net";
 import { join } from "node:path";
-import { text as readText } from "node:stream/consumers";
-import { defineWorkflow, WorkflowRuntime } from "raftwork";
+import { defineWorkflow } from "raftwork";
 import { type Role, serve } from "raftwork/server";
-import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { checkServeOptions, type ServeOptions } from "../../../src/server/access/serve-options.ts";
 import { mayDo, newToken, ROLES, Tokens } from "../../../src/server/access/tokens.ts";
 import { ROUTES } from "../../../src/server/routes/routes.ts";
 import { silentLogger } from "../../../src/util/base/logger.ts";
 import { suiteDirectory } from "../../support/processes/directories.ts";
-import { type LogLine, recordingLogger } from "../../support/recording-logger.ts";
+import { startNginx } from "../../support/processes/nginx.ts";
+import { reservePort } from "../../support/processes/ports.ts";
 import { EVENTUALLY } from "../../support/waiting.ts";
 import { got, openServed, type Served } from "../support/served.ts";
 
@@ -193,7 +192,7 @@ test("a token is exchanged for a cookie that identifies the caller, and signing 
   const session = { cookie: cookie.split(";")[0] ?? "" };
   expect((await served.get("/me", session)).body).toMatchObject({ role: "read" });
   expect((await served.post("/runs", { workflow: "waits" }, session)).status).toBe(403);
-  const forged = { cookie: session.cookie.replace(/.$/, (last) => (last === "A" ? "B" : "A")) };
+  const forged = { cookie: session.cookie.replace(/=./, (old) => (old === "=A" ? "=B" : "=A")) };
   expect((await served.get("/me", forged)).status).toBe(401);
   const out = await got(`${served.server.url}api/v1/session`, { method: "DELETE" });
   expect(out.headers.get("set-cookie")).toContain("Max-Age=0");
@@ -297,32 +296,61 @@ describe("without auth, on this machine", () => {
   });
 });
 
-test.each<[ServeOptions, number, number, number]>([
-  [{}, 0, 403, 1],
-  [{ listen: false }, 1, 403, 1],
-  [{ publicUrl: "https://flows.test/" }, 1, 200, 1],
-  [{ listen: false, auth: { authenticate: () => ({ name: "staff", role: "read" }) } }, 0, 200, 0],
-])(
-  "with %j there are %d warnings; mounted, a forwarded request gets %d",
-  async (options, atStart, status, afterwards) => {
-    const lines: LogLine[] = [];
-    await using other = await openServed([], options, recordingLogger(lines));
-    const warnings = (): unknown[] => lines.filter(({ message }) => message.includes("no auth"));
-    expect(warnings()).toHaveLength(atStart);
-    const socket = { remoteAddress: "127.0.0.1", localAddress: "127.0.0.1" };
-    const headers = { "x-forwarded-for": "203.0.113.9" };
-    for (const _time of [1, 2]) {
-      const forwarded = new Request("http://localhost/api/v1/runs", { headers });
-      const answer = await other.server.fetch(forwarded, { incoming: { socket } });
-      expect(answer.status).toBe(status);
-      if (!answer.ok) expect(await answer.text()).toMatch(/tokensFile.*authenticate.*own login/);
-    }
-    expect(warnings()).toHaveLength(afterwards);
-  },
-);
+test("without auth, a server that has its own port refuses every request through a mount", async () => {
+  await using other = await openServed([]);
+  const socket = { remoteAddress: "127.0.0.1", localAddress: "127.0.0.1" };
+  const local = new Request("http://localhost/api/v1/runs");
+  const answer = await other.server.fetch(local, { incoming: { socket } });
+  expect(answer.status).toBe(403);
+  expect(await answer.text()).toMatch(/mounted server.*tokensFile.*authenticate/);
+});
+
+test("without auth, nothing but the probes is served through nginx with a bare proxy_pass", async () => {
+  await using other = await openServed([]);
+  const port = await reservePort();
+  const location = `location / { proxy_pass ${other.server.url}; }`;
+  await startNginx(`server { listen 127.0.0.1:${port}; ${location} }`, port);
+  const backup = await got(`http://127.0.0.1:${port}/api/v1/backup`);
+  expect([backup.status, backup.text]).toEqual([403, expect.stringContaining("auth.tokensFile")]);
+  expect((await got(`http://127.0.0.1:${port}/live`)).status).toBe(200);
+});
+
+describe("an anonymous caller", () => {
+  const auth = { anonymous: "admin", tokensFile } as const;
+  const over = (address: string) => ({
+    incoming: { socket: { remoteAddress: address, localAddress: address } },
+  });
+
+  test.each([
+    { host: "localhost:3000", env: over("127.0.0.1"), status: 200 },
+    { host: "flows.test", env: over("127.0.0.1"), status: 200 },
+    { host: "elsewhere.test", env: over("127.0.0.1"), status: 421 },
+    { host: "elsewhere.test", env: undefined, status: 421 },
+    { host: "elsewhere.test", env: over("192.0.2.1"), status: 200 },
+  ])("for $host over $env.incoming.socket.localAddress gets $status", async (row) => {
+    const options = { listen: false, publicUrl: "https://flows.test/", auth };
+    await using server = await serve(served.runtime, options);
+    const statusWith = async (headers: Record<string, string>): Promise<number> =>
+      (await server.fetch(new Request(`http://${row.host}/api/v1/me`, { headers }), row.env))
+        .status;
+    expect([await statusWith({}), await statusWith(bearer("read"))]).toEqual([row.status, 200]);
+  });
+});
+
+test("in production, serve refuses to start without auth", async () => {
+  vi.stubEnv("NODE_ENV", "production");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await expect(serve(served.runtime, { port: 0 })).rejects.toMatchObject({
+    field: "serve.auth",
+    message: expect.stringMatching(/NODE_ENV is "production".*tokensFile.*anonymous: "none"/),
+  });
+});
 
 test.each<[string, ServeOptions, string]>([
   ["another host without auth", { host: "0.0.0.0" }, "serve.auth"],
+  ["a mount without auth", { listen: false }, "serve.auth"],
+  ["a public URL without auth", { publicUrl: "https://flows.test/" }, "serve.auth"],
+  ["a TLS proxy without auth", { tls: "terminatedElsewhere" }, "serve.auth"],
   ["another host without TLS", { host: "0.0.0.0", auth: { tokensFile } }, "serve.tls"],
   [
     "another host where everybody may do everything",
@@ -339,10 +367,13 @@ test.each<[string, ServeOptions, string]>([
   expect(() => checkServeOptions(options)).toThrow(expect.objectContaining({ field }));
 });
 
-test("a non-loopback host is accepted when anonymous callers have no access", () => {
-  const options = { host: "0.0.0.0", auth: { anonymous: "none" } } as const;
-  expect(checkServeOptions(options)).toMatchObject(options);
-});
+test.each(["none", "metrics"] as const)(
+  "a non-loopback host is accepted when all callers have the role %s",
+  (anonymous) => {
+    const options = { host: "0.0.0.0", auth: { anonymous } };
+    expect(checkServeOptions(options)).toMatchObject(options);
+  },
+);
 
 test("a non-loopback host is accepted with tokens and a TLS proxy", () => {
   const options = { host: "0.0.0.0", auth: { tokensFile }, tls: "terminatedElsewhere" } as const;
@@ -357,22 +388,4 @@ test("a recorded history is refused to a role from which values are hidden", asy
   };
   expect(await statusAs("read")).toBe(403);
   expect(await statusAs("admin")).toBe(200);
-});
-
-test("without auth, a browser behind a proxy that names no client causes one warning", async () => {
-  const lines: LogLine[] = [];
-  const options = { dataDir: join(directory, "proxied"), logger: recordingLogger(lines) };
-  await using runtime = await WorkflowRuntime.open(options);
-  await using server = await serve(runtime, { port: 0 });
-  const warningsAfter = async (version: string, agent: string): Promise<number> => {
-    const socket = connect(Number(new URL(server.url).port), "127.0.0.1");
-    const headers = `Host: localhost\r\nConnection: close\r\nUser-Agent: ${agent}`;
-    socket.write(`GET /api/v1/me HTTP/${version}\r\n${headers}\r\n\r\n`);
-    expect(await readText(socket)).toContain("200 OK");
-    return lines.filter(({ message }) => message.includes("has no auth")).length;
-  };
-  expect(await warningsAfter("1.1", "Mozilla/5.0")).toBe(0);
-  expect(await warningsAfter("1.0", "health-check")).toBe(0);
-  expect(await warningsAfter("1.0", "Mozilla/5.0")).toBe(1);
-  expect(await warningsAfter("1.0", "Mozilla/5.0")).toBe(1);
 });

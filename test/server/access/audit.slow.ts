@@ -118,7 +118,7 @@ describe("a server", () => {
       dataDir: join(directory, "data"),
       logLevel: "silent",
     });
-    const error = await serve(runtime, { listen: false, audit: audit as never }).catch(
+    const error = await serve(runtime, { port: 0, audit: audit as never }).catch(
       (thrown: unknown) => thrown,
     );
     await runtime.close();

@@ -30,10 +30,12 @@ const mount =
   ({ server }: Served): RequestListener =>
   (incoming, outgoing) =>
     void server.handler(incoming, outgoing);
+const MOUNTED = { listen: false, auth: { anonymous: "admin" } } as const;
 const REVOKED = [401, 401, 401, "cut", "cut", "cut"];
 const CLOSED = [503, 503, 503, "cut", "cut"];
 const CHANGES: Record<string, (line: string) => string> = {
   "is removed": () => "",
+  "has a typo": (line) => line.replace("admin", "admn"),
   "gets a lower role": (line) => line.replace("admin", "read"),
   expires: (line) => line.replace("2999-01-01", new Date(Date.now() + 1500).toISOString()),
 };
@@ -60,7 +62,7 @@ test.concurrent.each(
 });
 
 test.concurrent("closing a mounted server ends its requests and refuses new ones", async () => {
-  await using served = await withRun({ listen: false });
+  await using served = await withRun(MOUNTED);
   const application = createServer(mount(served)).listen(0, "127.0.0.1");
   await once(application, "listening");
   const { ends } = await openAll(urlOf(application));
@@ -71,7 +73,7 @@ test.concurrent("closing a mounted server ends its requests and refuses new ones
 });
 
 test.concurrent("Fastify closes while streams and waits are open", async () => {
-  await using served = await withRun({ listen: false });
+  await using served = await withRun(MOUNTED);
   const app = fastify();
   app.removeAllContentTypeParsers();
   app.addContentTypeParser("*", (_request, _payload, done) => done(null));
@@ -85,7 +87,7 @@ test.concurrent("Fastify closes while streams and waits are open", async () => {
 });
 
 test.concurrent("an HTTP server closes while its very first request waits", async () => {
-  await using served = await withRun({ listen: false });
+  await using served = await withRun(MOUNTED);
   const application = createServer(mount(served)).listen(0, "127.0.0.1");
   await once(application, "listening");
   const answer = fetch(`${urlOf(application)}api/v1/runs/w/result?wait=5s`);
@@ -96,7 +98,7 @@ test.concurrent("an HTTP server closes while its very first request waits", asyn
 });
 
 test.concurrent("an HTTP server that is handed its connections does not count as closed", async () => {
-  await using served = await withRun({ listen: false });
+  await using served = await withRun(MOUNTED);
   const application = createServer(mount(served));
   const front = createTcpServer((socket) =>
     application.emit("connection", Object.assign(socket, { server: application })),

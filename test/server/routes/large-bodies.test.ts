@@ -39,7 +39,7 @@ async function open() {
     callTimeout: "2m",
     logger: recordingLogger(lines),
   });
-  const server = await serve(runtime, { listen: false });
+  const server = await serve(runtime, { listen: false, auth: { anonymous: "operate" } });
   const arrived: IncomingMessage[] = [];
   const own = createServer((incoming, outgoing) => {
     arrived.push(incoming);

@@ -52,6 +52,7 @@ test("three processes get a bad deployment one by one, and then the old code aga
       RAFTWORK_LOG_LEVEL: "silent",
       RAFTWORK_IDLE_EVICTION: "100ms",
       RAFTWORK_LISTEN_HOST: "127.0.0.1",
+      RAFTWORK_SERVER_AUTH_ANONYMOUS: "admin",
       RAFTWORK_SERVER_PORT: `${ports[3 + at]}`,
       RAFTWORK_CLUSTER_INITIAL_NODES: members.join(),
     };
