@@ -3,7 +3,7 @@
  * the command runs from the tarball. Its project is committed and cloned, the original and the
  * tarball are removed, and the clone runs with real processes and a real PostgreSQL.
  */
-import { readFile, rm } from "node:fs/promises";
+import { readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { Child } from "../../../support/processes/child.ts";
@@ -97,10 +97,32 @@ describe.each(MANAGERS)("with $manager", ({ manager, packages, install }) => {
     expect(stdout).not.toContain("Charged");
   }
 
+  /** Follows the README's section on production, after `order-1` has completed. */
+  async function expectProductionWorks(project: Project) {
+    project.variables["NODE_ENV"] = "production";
+    await expect(project.run(manager, "start")).rejects.toThrow("raftwork token create");
+    const create = ["token", "create", "admin", "--role", "admin", "--json"];
+    const made = await raftwork(project, "", ...(manager === "npm" ? ["--"] : []), ...create);
+    const { token, line } = JSON.parse(made);
+    await project.write({ "tokens.yaml": line });
+
+    const { url, pressControlC } = await start(project);
+    expect((await fetch(`${url}api/v1/backup`)).status).toBe(401);
+    project.variables["RAFTWORK_TOKEN"] = token;
+    expect(await raftwork(project, url, "result", "order-1")).toBe('"parcel with the lamp"\n');
+    expect((await pressControlC()).stderr).not.toMatch(/error|warn/i);
+    delete project.variables["NODE_ENV"];
+  }
+
   test("the service continues its run after a restart", LONG, async () => {
     const project = await clonedStarter();
     await expectOrderSurvives(project, await start(project));
     expect(await project.run("git", "status", "--porcelain")).toBe("");
+
+    const volume = join(project.folder, "volume");
+    await rename(join(project.folder, "data"), volume);
+    project.variables["RAFTWORK_DATA_DIR"] = volume;
+    await expectProductionWorks(project);
 
     // The installed package can create a project too.
     await project.run(manager, "run", "raftwork", "init", "other");
@@ -133,5 +155,7 @@ describe.each(MANAGERS)("with $manager", ({ manager, packages, install }) => {
     const later = await start(project);
     await later.child.line("Charged 4200 cents");
     await later.pressControlC();
+
+    await expectProductionWorks(project);
   });
 });
