@@ -145,7 +145,9 @@ export class Access {
   /** Returns true if the browser uses TLS. Only then does it store a `Secure` cookie. */
   isOverTls(request: Request): boolean {
     const { tls } = this.#options;
-    return tls === "terminatedElsewhere" || new URL(request.url).protocol === "https:";
+    // Behind a proxy that no option declares, only the page's origin shows it.
+    const urls = [request.url, request.headers.get("origin")];
+    return tls === "terminatedElsewhere" || urls.some((url) => url?.startsWith("https:"));
   }
 
   async #callerOf(request: Request, env: RequestBindings): Promise<Caller | null> {

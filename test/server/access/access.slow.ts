@@ -198,6 +198,12 @@ test("a token is exchanged for a cookie that identifies the caller, and signing 
   expect(out.headers.get("set-cookie")).toContain("Max-Age=0");
 });
 
+test("the cookie of a page that is served over HTTPS is sent only over HTTPS", async () => {
+  const origin = served.server.url.replace(/^http(.*)\/$/, "https$1");
+  const { headers } = await served.post("/session", { token: tokens.read.token }, { origin });
+  expect(headers.get("set-cookie")).toContain("; Secure");
+});
+
 test("removing a token from the file invalidates it and its cookie", async () => {
   const file = join(directory, "changing.yaml");
   writeFileSync(file, tokens.admin.line);
