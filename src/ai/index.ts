@@ -3,8 +3,10 @@
  * `import { durable } from "raftwork/ai"`.
  */
 
-/** Callbacks that download and store files. */
-export type { Download, SaveFile } from "./base/files.ts";
+/** Downloads the files of one origin. */
+export type { Download } from "./base/downloads.ts";
+/** Stores generated files. */
+export type { SaveFile } from "./base/files.ts";
 /** The routes of a chat. */
 export { type Chat, type ChatOptions, getChat } from "./chat/chat.ts";
 /** Stored conversations. */

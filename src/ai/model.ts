@@ -11,8 +11,8 @@ import { withoutValue } from "../engine/execution/operations/step-options.ts";
 import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
 import { matchesError } from "../model/failures/failure.ts";
 import { RetryAfter, type RetryPolicy } from "../model/failures/retry-policy.ts";
+import { checkDownloads, type Download } from "./base/downloads.ts";
 import {
-  type Download,
   EVERY_URL,
   type FileOptions,
   GeneratedFiles,
@@ -32,12 +32,18 @@ export interface ModelOptions extends StepOptions {
   /** Name of the steps. @defaultValue "model" */
   name?: string | undefined;
   /**
-   * Downloads a file that the prompt or the response refers to by its URL. Return null to handle
-   * that URL in the default way.
+   * Functions that download the files that a prompt or a response refers to by URL, by origin, as
+   * in `{ "https://files.example.com": fromStore }`. A function gets only the URLs of its origin.
+   * Other URLs are handled in the default way, and so are those for which it returns null.
    * @defaultValue `createDownload()` of the SDK, unless the provider fetches the URL itself
    */
   download?:
-    | ((file: Parameters<Download>[0]) => PromiseLike<Awaited<ReturnType<Download>> | null>)
+    | Readonly<
+        Record<
+          string,
+          (file: Parameters<Download>[0]) => PromiseLike<Awaited<ReturnType<Download>> | null>
+        >
+      >
     | undefined;
   /**
    * Stores each file that the model generates, within the step, so that only its URL enters the
@@ -103,7 +109,7 @@ class ModelCalls {
     this.#deps = deps;
     this.#name = name;
     this.#options = deps.support.withDefaults(stepOptions);
-    this.#files = { download, saveFile };
+    this.#files = { downloadFor: checkDownloads(download), saveFile };
     this.#stream = stream;
   }
 
@@ -213,7 +219,7 @@ class ModelCalls {
       : call.prompt;
     const prompt = await withFiles(whole, {
       supportedUrls: (await model.supportedUrls) ?? {},
-      download: this.#files.download,
+      downloadFor: this.#files.downloadFor,
       abortSignal,
     });
     // The key lets a gateway recognize a retry.

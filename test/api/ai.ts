@@ -70,7 +70,9 @@ export const converts = (options: AnswerOptions): AnswerOptions["convert"][] => 
 ];
 
 export const downloads = (download: Download): ModelOptions["download"][] => [
+  { "https://files.example.com": download },
+  { "s3://files": async (file) => ({ data: (await download(file)).data }) },
+  { "store:": async (file) => (file.isUrlSupportedByModel ? null : download(file)) },
+  // @ts-expect-error A function needs its origin.
   download,
-  async (file) => ({ data: (await download(file)).data }),
-  async (file) => (file.isUrlSupportedByModel ? null : download(file)),
 ];

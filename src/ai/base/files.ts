@@ -11,20 +11,9 @@ import { describeValue } from "../../api/options.ts";
 import type { StepContext } from "../../api/workflows/context.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
 import { caught } from "../../util/base/logger.ts";
+import type { Download, DownloadFor, OwnDownload } from "./downloads.ts";
 import { loadSdk } from "./load-sdk.ts";
 import type { ContentPart, ModelCall, PromptMessage, SupportedUrls } from "./model-spec.ts";
-
-/** Downloads a file. The SDK's `createDownload()` returns such a function. */
-export type Download = (file: {
-  url: URL;
-  abortSignal: AbortSignal;
-  /** True if the provider would fetch this URL itself, without your credentials. */
-  isUrlSupportedByModel?: boolean;
-}) => PromiseLike<{ readonly data: Uint8Array; readonly mediaType?: string | undefined }>;
-
-type DownloadOption = (
-  file: Parameters<Download>[0],
-) => PromiseLike<Awaited<ReturnType<Download>> | null>;
 
 /** Stores a file that a model has generated, and returns its absolute URL. */
 export type SaveFile = (file: {
@@ -38,7 +27,7 @@ export const EVERY_URL: SupportedUrls = { "*": [/^/] };
 
 interface Downloader {
   readonly supported: SupportedUrls;
-  readonly load: (url: URL, isUrlSupportedByModel: boolean) => ReturnType<DownloadOption>;
+  readonly load: (url: URL, isUrlSupportedByModel: boolean) => ReturnType<OwnDownload>;
 }
 
 /**
@@ -49,18 +38,18 @@ export async function withFiles(
   prompt: ModelCall["prompt"],
   options: {
     supportedUrls: SupportedUrls;
-    download: DownloadOption | undefined;
+    downloadFor: DownloadFor;
     abortSignal: AbortSignal;
   },
 ): Promise<ModelCall["prompt"]> {
-  const { abortSignal, download } = options;
+  const { abortSignal, downloadFor } = options;
   /** A URL that occurs twice is downloaded once. */
-  const loaded = new Map<string, ReturnType<DownloadOption> | undefined>();
+  const loaded = new Map<string, ReturnType<OwnDownload> | undefined>();
   const load = async (url: URL, isUrlSupportedByModel: boolean) => {
     const file = { url, abortSignal, isUrlSupportedByModel };
     const key = `${isUrlSupportedByModel} ${url.href}`;
     const found = loaded.getOrInsertComputed(key, () =>
-      isUrlSupportedByModel ? download?.(file) : downloadFile(download, file),
+      isUrlSupportedByModel ? downloadFor(url)?.(file) : downloadFile(downloadFor, file),
     );
     return (await found) ?? null;
   };
@@ -69,11 +58,11 @@ export async function withFiles(
 }
 
 async function downloadFile(
-  download: DownloadOption | undefined,
+  downloadFor: DownloadFor,
   file: Parameters<Download>[0],
 ): Promise<Awaited<ReturnType<Download>>> {
   // The SDK's downloader refuses private addresses.
-  return (await download?.(file)) ?? (await loadSdk()).createDownload()(file);
+  return (await downloadFor(file.url)?.(file)) ?? (await loadSdk()).createDownload()(file);
 }
 
 async function messageWithFiles(
@@ -207,7 +196,7 @@ const DOWNLOADS_SHARE_MAX = 0.75;
 
 /** The options of a model that concern files. */
 export interface FileOptions {
-  readonly download: DownloadOption | undefined;
+  readonly downloadFor: DownloadFor;
   readonly saveFile: SaveFile | undefined;
 }
 
@@ -246,10 +235,10 @@ export class GeneratedFiles {
     try {
       data = base64Of(await this.#download(url));
     } catch (error) {
-      if (this.#options.download !== undefined || abortSignal.aborted) throw error;
+      if (this.#options.downloadFor(url) !== undefined || abortSignal.aborted) throw error;
       logger.warn(
         caught(error),
-        "cannot download a generated file within the step: pass `download` to ai.model",
+        "cannot download a generated file within the step: list its origin in `download` of ai.model",
       );
       return part;
     }
@@ -284,7 +273,7 @@ export class GeneratedFiles {
 
   async #download(url: URL): Promise<Uint8Array> {
     const { abortSignal } = this.#step;
-    return (await downloadFile(this.#options.download, { url, abortSignal })).data;
+    return (await downloadFile(this.#options.downloadFor, { url, abortSignal })).data;
   }
 
   async #save(

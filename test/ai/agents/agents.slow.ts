@@ -351,9 +351,11 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     });
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const own = durable(ctx).model(model, {
-        download: async ({ url }) => {
-          loaded.push(url.href);
-          return { data: new Uint8Array([1, 2]), mediaType: "image/png" };
+        download: {
+          "https://example.com": async ({ url }) => {
+            loaded.push(url.href);
+            return { data: new Uint8Array([1, 2]), mediaType: "image/png" };
+          },
         },
       });
       const image = { type: "image" as const, image: new URL("https://example.com/a") };

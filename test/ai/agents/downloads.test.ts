@@ -2,12 +2,14 @@
  * Goal: a provider gets the same files as from the SDK alone. Method: both send the same messages,
  * with the same download function.
  */
+import { inspect } from "node:util";
 import type { ModelMessage } from "ai";
 import { defineWorkflow } from "raftwork";
-import { durable } from "raftwork/ai";
+import { durable, type ModelOptions } from "raftwork/ai";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
-import { SDKS, says } from "../support/sdks.ts";
+import { errorOf } from "../../support/promises.ts";
+import { SDKS, type Sdk, says } from "../support/sdks.ts";
 
 const FILES: Record<string, string> = {
   png: "\x89PNG",
@@ -36,7 +38,7 @@ const messages: ModelMessage[] = [
 ];
 
 test.each(SDKS)(
-  "$name: download gets every URL, and an image has the type of its bytes",
+  "$name: download gets every URL of its origin, and an image has the type of its bytes",
   async ({ ai, mock }) => {
     const model = mock(() => says("tea"));
     Object.defineProperty(model, "supportedUrls", {
@@ -57,7 +59,8 @@ test.each(SDKS)(
     });
     const expected = [...new Set(requests.splice(0))];
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-      await ai.generateText({ model: durable(ctx).model(model, { download }), messages });
+      const own = durable(ctx).model(model, { download: { "https://127.0.0.1": download } });
+      await ai.generateText({ model: own, messages });
     });
     await using runtime = await TestRuntime.open({ workflows: [workflow] });
     await runtime.runWorkflow(workflow);
@@ -65,3 +68,88 @@ test.each(SDKS)(
     expect(model.doGenerateCalls[1]?.prompt).toEqual(model.doGenerateCalls[0]?.prompt);
   },
 );
+
+const { ai, mock } = SDKS[0] as Sdk;
+
+/** The provider fetches every URL itself, so the test makes no request. */
+function showing(urls: string[], download: ModelOptions["download"]) {
+  const model = mock(() => says("tea"));
+  Object.defineProperty(model, "supportedUrls", { writable: true, value: { "*": [/^/] } });
+  const content = urls.map((url) => ({ type: "image" as const, image: new URL(url) }));
+  return defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+    const own = durable(ctx).model(model, { download });
+    await ai.generateText({ model: own, messages: [{ role: "user", content }] });
+    await ctx.sleep("1h");
+  });
+}
+
+test("download gets the URLs of its origins in any spelling, and no others", async () => {
+  const listed = [
+    "https://FILES.test:443/a",
+    "https://bücher.test/b",
+    "s3://mine/c",
+    "store:d",
+    "file:///e",
+  ];
+  const others = [
+    "http://files.test/a",
+    "https://files.test:8443/a",
+    "https://files.test.other.test/a",
+    "https://sub.files.test/a",
+    "https://files.test@other.test/a",
+    "https://other.test/https://files.test",
+    "blob:https://files.test/a",
+    "s3://other/c",
+    "store://other/d",
+  ];
+  const requests: string[] = [];
+  const load = async ({ url }: { url: URL }) => {
+    requests.push(url.href);
+    return null;
+  };
+  const origins = [
+    "https://Files.test:443/",
+    "https://xn--bcher-kva.test",
+    "s3://mine",
+    "store:",
+    "file:",
+  ];
+  const download = Object.fromEntries(origins.map((origin) => [origin, load]));
+  const workflow = showing([...others, ...listed], download);
+  await using runtime = await TestRuntime.open({ workflows: [workflow] });
+  await runtime.runWorkflow(workflow);
+  expect(requests).toEqual(listed.map((url) => new URL(url).href));
+});
+
+test.each([
+  [{ "files.test": String }, "an origin"],
+  [{ "files.test:8443": String }, "an origin"],
+  [{ "https://*.files.test": String }, "an origin"],
+  [{ "https://files.test/private": String }, "an origin"],
+  [{ "https://app:s3cret@files.test": String }, "an origin"],
+  [{ "https://files.test": true }, "a function"],
+  [new Map(), "an object with a function for each origin"],
+])("the download %o is refused", async (download, expected) => {
+  const workflow = showing([], download as never);
+  await using runtime = await TestRuntime.open({ workflows: [workflow] });
+  const { message } = await errorOf(runtime.runWorkflow(workflow));
+  expect(message).toContain(expected);
+  expect(message).not.toContain("s3cret");
+});
+
+test("a download without origins blocks an open run until the edit that its error names", async () => {
+  const load = async () => null;
+  const code = (download: unknown) => ({
+    workflows: [showing(["https://files.test/a"], download as never)],
+  });
+  await using runtime = await TestRuntime.open(code(undefined));
+  const run = await runtime.startWorkflow("w");
+  await runtime.sleep("1m");
+  await runtime.restart(code(load));
+  await runtime.sleep("2h");
+  const state = await run.describe();
+  expect(state.waitingFor).toBe("blocked");
+  expect(inspect(state, { depth: null })).toContain('download: { "https://');
+  await runtime.restart(code({ "https://files.test": load }));
+  await run.waitForCompletion();
+});

@@ -32,7 +32,7 @@ function store() {
     return url;
   };
   const download: Download = async ({ url }) => ({ data: files.get(url.href) ?? PNG });
-  return { files, saveFile, download };
+  return { files, saveFile, download: { "store:": download } };
 }
 
 /** Runs a workflow, and returns its result and its UI stream. */
@@ -151,7 +151,7 @@ describe("a file that the model returns as a URL", () => {
       return { data: PNG };
     };
     const content = [linked("store:a"), linked("store:b", "reasoning-file")];
-    expect(await files(content, { ...options, download })).toEqual([
+    expect(await files(content, { ...options, download: { "store:": download } })).toEqual([
       PNG.toString("base64"),
       PNG.toString("base64"),
     ]);
@@ -166,7 +166,9 @@ describe("a file that the model returns as a URL", () => {
 
   test("is left to the SDK if it does not fit into the history", async () => {
     const download: Download = async () => ({ data: Buffer.alloc(450_000) });
-    const found = await files([linked("store:a"), linked("store:b")], { download });
+    const found = await files([linked("store:a"), linked("store:b")], {
+      download: { "store:": download },
+    });
     expect(found.map((base64) => String(base64).length)).toEqual([600_000, 4]);
   });
 
@@ -175,6 +177,7 @@ describe("a file that the model returns as a URL", () => {
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     onTestFinished(() => void server.close());
     const { port } = server.address() as AddressInfo;
-    expect(await files([linked(`http://127.0.0.1:${port}/`)], {})).toEqual(["AQ=="]);
+    for (const options of [{}, { download: store().download }])
+      expect(await files([linked(`http://127.0.0.1:${port}/`)], options)).toEqual(["AQ=="]);
   });
 });
