@@ -32,7 +32,7 @@ import {
   ANSWER_STREAM as stream,
 } from "./conversation.ts";
 import { checkUserDecides, type UserDecides } from "./ui-approvals.ts";
-import { approvalResponse, uiResponse } from "./ui-response.ts";
+import { approvalResponse, messageResponse } from "./ui-response.ts";
 
 /** Options of `getChat`. */
 export interface ChatOptions<Input = Record<string, unknown>> {
@@ -41,8 +41,9 @@ export interface ChatOptions<Input = Record<string, unknown>> {
   /** Input of the chat's runs: `chatId`, and fields of your own. `send` adds `messageId`. */
   input: Omit<Input, "messageId"> & Pick<ChatTurn, "chatId">;
   /**
-   * The approval requests that the chat's user may decide. Staff decide all others.
-   * @defaultValue the user decides every request
+   * The approval requests that the chat's user may decide. Staff decide all others. Set it
+   * if a tool needs approval, to `{}` if staff decide every request.
+   * @defaultValue staff decide every request, and the response ends there with an error
    */
   userDecides?: UserDecides | undefined;
 }
@@ -156,7 +157,7 @@ class StoredChat implements Chat {
     if (message.role !== "user") {
       const current = await this.#current();
       const answer = current && (await this.#answer(current));
-      const options = { stream, message, userDecides: this.#userDecides };
+      const options = { stream, message, userDecides: this.#userDecides ?? {} };
       const continued = await approvalResponse(answer?.run, options);
       return continued ?? new Response(await this.#refusal(message), { status: 400 });
     }
@@ -312,7 +313,7 @@ class StoredChat implements Chat {
   async #respond(name: RunName | undefined): Promise<Response> {
     if (name === undefined) return new Response(null, { status: 204 });
     const { run, messageId } = await this.#answer(name);
-    return uiResponse(run, { stream, approvals: true, messageId, userDecides: this.#userDecides });
+    return messageResponse(run, { stream, asks: true, messageId, userDecides: this.#userDecides });
   }
 
   /** Returns the stored messages from this one on; none if it is not stored. */

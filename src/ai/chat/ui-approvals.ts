@@ -21,20 +21,33 @@ export type UserDecides = Readonly<
   Record<string, boolean | ((input: never) => boolean) | undefined>
 >;
 
-/** @throws {InvalidArgumentError} if the option is malformed. */
-export function checkUserDecides(rules: unknown = {}): void {
+/** The edit for a route that handles approvals without `userDecides`. */
+export const SET_USER_DECIDES =
+  "Set `userDecides` to the tools that the user may approve, as in { sendMail: true }, or to {} if staff decide all";
+
+/** @throws {InvalidArgumentError} if the option is malformed, or required and missing. */
+export function checkUserDecides(
+  rules: unknown,
+  { isRequired }: { isRequired?: boolean } = {},
+): void {
+  if (rules === undefined && isRequired !== true) return;
   const isRule = (rule: unknown) => ["boolean", "function", "undefined"].includes(typeof rule);
   if (typeof rules === "object" && rules !== null && Object.values(rules).every(isRule)) return;
   const expected = "an object with a boolean or a function for each tool";
-  throw new InvalidArgumentError({ field: "userDecides", expected, found: describeValue(rules) });
+  const found = describeValue(rules);
+  throw new InvalidArgumentError({
+    field: "userDecides",
+    expected,
+    found,
+    advice: SET_USER_DECIDES,
+  });
 }
 
 /**
  * True if staff must decide a request. The user gets it only if its rule gives exactly `true`, so a
  * faulty rule, such as an async function, leaves the decision with staff.
  */
-export function isForStaff({ toolName, input }: OpenApproval, rules?: UserDecides): boolean {
-  if (rules === undefined) return false;
+export function isForStaff({ toolName, input }: OpenApproval, rules: UserDecides = {}): boolean {
   const rule: unknown = Object.hasOwn(rules, toolName) && rules[toolName];
   return (typeof rule === "function" ? rule(input) : rule) !== true;
 }

@@ -15,7 +15,13 @@ import {
   assertWellFormed,
 } from "../../model/base/names.ts";
 import { type Approval, type OpenApproval, requestsIn } from "../tools/approvals.ts";
-import { checkUserDecides, isForStaff, type UserDecides, WaitingCalls } from "./ui-approvals.ts";
+import {
+  checkUserDecides,
+  isForStaff,
+  SET_USER_DECIDES,
+  type UserDecides,
+  WaitingCalls,
+} from "./ui-approvals.ts";
 import type { UiChunk } from "./ui-chunks.ts";
 import { chunkText, MessageChunks, sdkCanRetract } from "./ui-message.ts";
 
@@ -31,7 +37,8 @@ export interface UiResponseOptions {
   messageId?: string | undefined;
   /**
    * If true, the response ends with the approval requests when the run waits for a decision, and
-   * `approvalResponse` continues it. If false, the response stays open until a signal decides.
+   * `approvalResponse` continues it. That needs `userDecides`. If false, the response stays open
+   * until a signal decides.
    * @defaultValue true if `userDecides` is set, otherwise false
    */
   approvals?: boolean | undefined;
@@ -39,13 +46,15 @@ export interface UiResponseOptions {
    * The approval requests that the user may decide. Staff decide all others, in the dashboard or by
    * a signal. Meanwhile the response stays open, and the call's part has
    * `callProviderMetadata.raftwork.waitsForStaff`.
-   * @defaultValue the user decides every request
+   * @defaultValue staff decide every request
    */
   userDecides?: UserDecides | undefined;
 }
 
 /** Options of `approvalResponse`. */
-export interface ApprovalResponseOptions extends Pick<UiResponseOptions, "stream" | "userDecides"> {
+export interface ApprovalResponseOptions extends Pick<UiResponseOptions, "stream"> {
+  /** The approval requests that the user may decide, as passed to `uiResponse`. */
+  userDecides: UserDecides;
   /** The last message that the client has posted. */
   message: { readonly id: string; readonly parts: readonly object[] } | undefined;
 }
@@ -96,15 +105,23 @@ export async function uiResponse(run: ReadRun, options: UiResponseOptions): Prom
     options,
     { known },
   );
-  checkUserDecides(userDecides);
+  checkUserDecides(userDecides, { isRequired: approvals === true });
   if (messageId !== undefined && (typeof messageId !== "string" || messageId === "")) {
     const found = describeValue(messageId);
     throw new InvalidArgumentError({ field: "messageId", expected: "a non-empty string", found });
   }
   const asks = checkFlag("approvals", approvals ?? userDecides !== undefined);
+  return messageResponse(run, { stream, messageId, asks, userDecides });
+}
+
+/** Returns the response of `uiResponse`, for options that are already checked. */
+export async function messageResponse(
+  run: ReadRun,
+  options: Omit<MessageOptions, "state" | "decisions">,
+): Promise<Response> {
   const state = await run.describe().catch(ignore("ERR_WORKFLOW_NOT_FOUND"));
   if (state === null) return new Response(null, { status: 204 });
-  const body = bodyOf(run, { stream, messageId, asks, userDecides, state, decisions: [] });
+  const body = bodyOf(run, { ...options, state, decisions: [] });
   return new Response(body, { headers: HEADERS });
 }
 
@@ -123,7 +140,8 @@ export async function uiResponse(run: ReadRun, options: UiResponseOptions): Prom
  *
  * async function POST(request: Request) {
  *   const { messages } = (await request.json()) as { messages: UIMessage[] };
- *   const response = await approvalResponse(run, { stream: "answer", message: messages.at(-1) });
+ *   const [message, userDecides] = [messages.at(-1), { sendMail: true }];
+ *   const response = await approvalResponse(run, { stream: "answer", message, userDecides });
  *   return response ?? new Response("Expected a decision.", { status: 400 });
  * }
  * ```
@@ -136,7 +154,7 @@ export async function approvalResponse(
   const { stream, message, userDecides } = optionsObject("approvalResponse options", options, {
     known,
   });
-  checkUserDecides(userDecides);
+  checkUserDecides(userDecides, { isRequired: true });
   assertWellFormed(stream, "stream");
   const decisions = Array.isArray(message?.parts) ? message.parts.flatMap(decisionIn) : [];
   if (decisions.length === 0) return null;
@@ -316,6 +334,11 @@ async function* messageOf(
 /** The cause is for operators and is not sent to browsers. */
 const FAILED: UiChunk = { type: "error", errorText: "The answer could not be finished." };
 const BLOCKED: UiChunk = { type: "error", errorText: "The answer is blocked on the server." };
+/** Without it, a page that is written to show buttons would wait with no sign of the reason. */
+const NO_RULES: UiChunk = {
+  type: "error",
+  errorText: `A tool call waits for staff, because getChat has no rule on who decides. ${SET_USER_DECIDES}.`,
+};
 /**
  * The provisional outcome of a call that cannot start until another call is decided. It needs one,
  * because the SDK's client posts a decision only when all other calls have an outcome. The response
@@ -356,6 +379,7 @@ async function* endingOf(
   });
   const forStaff = pending.filter(([, call]) => isForStaff(call, userDecides));
   yield* waiting.markForStaff(forStaff);
+  if (forStaff.length > 0 && userDecides === undefined) return [NO_RULES];
   const isSettling = requests.some(([id]) => isDecided(id, decisions));
   const isBusy =
     message.open().length > pending.length &&

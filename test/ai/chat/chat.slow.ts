@@ -396,7 +396,11 @@ test("a posted decision counts only for its own pending request, and cannot chan
       input: { amount: 9 },
       approval,
     };
-    return approvalResponse(run(), { stream, message: { id: "m", parts: [part] } });
+    return approvalResponse(run(), {
+      stream,
+      message: { id: "m", parts: [part] },
+      userDecides: { refund: true },
+    });
   };
   expect((await post({ id: stale, approved: true }))?.status).toBe(409);
   expect(await post({ id: "of-a-provider", approved: true })).toBeNull();

@@ -61,7 +61,11 @@ async function open(sdk, { refund = plain, call = valid, approval, steps, conver
   const logger = recordingLogger(logs);
   const runtime = await TestRuntime.open({ workflows: [workflow], replay: "always", logger });
   onTestFinished(() => runtime.close());
-  const chat = getChat(runtime, workflow, { store, input: { chatId: "c" } });
+  const chat = getChat(runtime, workflow, {
+    store,
+    input: { chatId: "c" },
+    userDecides: { refund: true },
+  });
   const page = openPage(sdk, (_url, init) => chat.send(JSON.parse(init.body)));
   return {
     chat,

@@ -50,7 +50,11 @@ async function open(sdk, { convert, model } = {}) {
     logger: recordingLogger([]),
   });
   onTestFinished(() => runtime.close());
-  const chat = getChat(runtime, "support", { store, input: { chatId: "c" } });
+  const chat = getChat(runtime, "support", {
+    store,
+    input: { chatId: "c" },
+    userDecides: { refund: true },
+  });
   const newPage = () =>
     openPage(sdk, (_url, init) =>
       init.method === "POST" ? chat.send(JSON.parse(init.body)) : chat.resume(),

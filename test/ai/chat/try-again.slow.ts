@@ -74,7 +74,11 @@ async function open(
   const logger = recordingLogger(logs);
   const runtime = await TestRuntime.open({ workflows: [code()], stepGrace: "2ms", logger });
   onTestFinished(() => runtime.close());
-  const chat = getChat(runtime, "support", { store, input: { chatId: "c" } });
+  const chat = getChat(runtime, "support", {
+    store,
+    input: { chatId: "c" },
+    userDecides: { refund: true },
+  });
   const newPage = () => {
     const opened = openPage(sdk, (_url, init) =>
       init.method === "POST" ? chat.send(JSON.parse(init.body)) : chat.resume(),

@@ -3,7 +3,7 @@
  * client talks to the routes of `getChat`.
  */
 import { defineWorkflow } from "raftwork";
-import { type ChatTurn, durable, getChat, uiResponse } from "raftwork/ai";
+import { approvalResponse, type ChatTurn, durable, getChat, uiResponse } from "raftwork/ai";
 import { scriptedModel, TestRuntime } from "raftwork/testing";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { openPage, recording, stream, support, textOf } from "../support/chat.ts";
@@ -130,7 +130,7 @@ describe.each(SDKS)("$name", (sdk) => {
     });
 
     test("ends if its decision comes after a stop", async () => {
-      const { page, chat, paid } = await open(sdk, undefined, { model });
+      const { page, chat, paid } = await open(sdk, { refund: true }, { model });
       await page.sendMessage({ text: "?" });
       await chat.stop();
       await page.decide(true);
@@ -142,7 +142,7 @@ describe.each(SDKS)("$name", (sdk) => {
 const [sdk] = SDKS;
 
 test("a posted decision is judged by the stored request, and only true allows it", async () => {
-  const { page, chatWith, paid } = await open(sdk, undefined);
+  const { page, chatWith, paid } = await open(sdk, { refund: true });
   await page.sendMessage({ text: "refund" });
   const [part] = page.requests;
   const post = (refund, approved = true) => {
@@ -159,8 +159,30 @@ test("a posted decision is judged by the stored request, and only true allows it
   expect(paid).toEqual([{ amount: 50 }]);
 });
 
+test("without userDecides, only staff decide, and the page's error names the option", async () => {
+  const { page, chat, chatWith, run, paid, staffDecide, stored } = await open(sdk, undefined);
+  await page.sendMessage({ text: "refund" });
+  expect(page.screen).toMatch(/<refund staff> ERROR .*`userDecides`/);
+  // A page that has its buttons from another server.
+  const other = openPage(sdk, (_url, init) =>
+    init.method === "POST" ? chat.send(JSON.parse(init.body)) : chatWith({ refund: true }).resume(),
+  );
+  await other.resumeStream();
+  await other.decide(true);
+  expect([other.error.message, paid]).toEqual([expect.stringContaining("Only staff"), []]);
+  await staffDecide(true);
+  await (await run()).waitForCompletion();
+  expect(stored()[1]).toBe('Wait.<refund output-available>["done"]');
+});
+
+test("routes of one's own that handle approvals are refused without userDecides", async () => {
+  const refusal = { code: "ERR_INVALID_ARGUMENT", field: "userDecides" };
+  await expect(uiResponse({}, { stream, approvals: true })).rejects.toMatchObject(refusal);
+  await expect(approvalResponse(undefined, { stream })).rejects.toMatchObject(refusal);
+});
+
 test("userDecides implies approvals, and a malformed one is refused", async () => {
-  const { page, run, chatWith } = await open(sdk, undefined);
+  const { page, run, chatWith } = await open(sdk, { refund: true });
   await page.sendMessage({ text: "refund" });
   const response = await uiResponse(await run(), { stream, userDecides: { refund: true } });
   expect(await response.text()).toContain("tool-approval-request");
@@ -187,7 +209,7 @@ test("with toolCallConcurrency: 1, the calls of a response are decided one by on
 });
 
 test("a browser's tool beside a request is left to the browser", async () => {
-  const { page } = await open(sdk, undefined);
+  const { page } = await open(sdk, { mail: true });
   await page.sendMessage({ text: "mail locate" });
   expect(page.screen).toBe("Wait.<mail approval-requested><locate input-available>");
 });

@@ -20,6 +20,10 @@ import { type LogLine, recordingLogger } from "../../support/recording-logger.ts
 import { lastResults, type Sdk } from "./sdks.ts";
 
 export const stream = "answer";
+/** The tools of the tests that need approval. The user decides all of them. */
+const userDecides = Object.fromEntries(
+  ["refund", "lookup", "inline", "pay", "wrapped", "repaired"].map((name) => [name, true]),
+);
 
 /**
  * The code of one deployment. `generate` is `generateText` with the conversation, and by default
@@ -83,15 +87,15 @@ export function routes(runtime: WorkflowClient, runs: WorkflowRun[] = []) {
     await runs[0]?.waitForCompletion({ timeout: "5s" }).catch(() => {});
   };
   const fetch: typeof globalThis.fetch = async (_url, init) => {
-    if (init?.method !== "POST") return uiResponse(run(), { stream, approvals: true });
+    if (init?.method !== "POST") return uiResponse(run(), { stream, userDecides });
     const { messages } = JSON.parse(init.body as string) as { messages: UIMessage[] };
     const message = messages.at(-1);
-    const continued = await approvalResponse(runs[0], { stream, message });
+    const continued = await approvalResponse(runs[0], { stream, message, userDecides });
     if (continued !== null) return continued;
     await stop();
     runs.unshift(await runtime.startWorkflow("chat", messages));
     const messageId = message?.role === "assistant" ? message.id : undefined;
-    return uiResponse(run(), { stream, approvals: true, messageId });
+    return uiResponse(run(), { stream, userDecides, messageId });
   };
   return { run, stop, fetch };
 }

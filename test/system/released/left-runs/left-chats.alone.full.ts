@@ -35,7 +35,11 @@ test("pages finish the chats that 8cdeda75 left unfinished", async () => {
   for (const sdk of SDKS) {
     for (const name of CASES) {
       const chatId = `${sdk.name}, ${name}`;
-      const chat = getChat(client, "chat", { store, input: { chatId } });
+      const chat = getChat(client, "chat", {
+        store,
+        input: { chatId },
+        userDecides: { refund: true },
+      });
       // The page has the release's response, unless that was cut off.
       const response = state.responses[chatId];
       const page = openPage(sdk, async (_url, init) => {
