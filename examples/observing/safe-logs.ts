@@ -1,7 +1,7 @@
 /**
  * A step fails with an error that carries its request, as the errors of HTTP clients do. The log
  * line has the message and the status, and neither the token nor the body. The workflow can still
- * read the body.
+ * read the response's body, but neither the request nor the token.
  *
  *   npx tsx examples/observing/safe-logs.ts
  */
@@ -12,12 +12,12 @@ import { defineWorkflow, StepFailedError, WorkflowRuntime } from "raftwork";
 
 class HttpError extends Error {
   readonly status = 402;
-  readonly headers = { authorization: "Bearer sk_test_123" };
+  readonly request = { method: "POST", headers: { "x-shop": "sk_test_123" } };
   readonly body = { reason: "insufficient funds" };
 }
 
 function charge(): never {
-  throw new HttpError("POST https://pay.example/charges?api_key=sk_test_123 failed");
+  throw new HttpError("POST https://pay.example/charges?token=sk_test_123 failed");
 }
 
 const pay = defineWorkflow({ name: "pay", version: 1 }, async (ctx) => {
@@ -25,8 +25,8 @@ const pay = defineWorkflow({ name: "pay", version: 1 }, async (ctx) => {
     return await ctx.step("charge", charge, { retry: { maximumAttempts: 1 } });
   } catch (error) {
     if (!(error instanceof StepFailedError)) throw error;
-    const { body, headers } = error.cause as HttpError;
-    return `${body.reason}, with the header ${headers.authorization}`;
+    const { body, message } = error.cause as HttpError;
+    return `${body.reason}, after ${message}`;
   }
 });
 

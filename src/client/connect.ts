@@ -147,6 +147,8 @@ export class HttpClient extends RunClient implements RemoteClient {
       callTimeoutMs,
       // The node checks its own limit.
       payloadBytesMax: Infinity,
+      // The node masks the error of a promise, by its own option.
+      redactErrors: false,
       nodeId: "client",
       nodeIds: () => service.nodeIds(),
       interceptors: checkInterceptors("connect.interceptors", checked.interceptors),

@@ -104,6 +104,7 @@ export class SimulatedCluster {
   readonly ids: SeededIds;
   readonly callTimeoutMs: number;
   readonly interceptors: readonly Interceptor[];
+  readonly redactErrors: boolean | undefined;
   readonly payloadBytesMax: number;
   readonly members: ReadonlyMap<string, Member>;
   readonly #options: TestRuntimeOptions<AnyLogger>;
@@ -133,6 +134,7 @@ export class SimulatedCluster {
     this.random = new SeededRandom(seed);
     this.ids = new SeededIds(new SeededRandom(seed + 1));
     this.interceptors = checkInterceptors("interceptors", options.interceptors);
+    this.redactErrors = options.redactErrors;
     this.callTimeoutMs = parseDuration(options.callTimeout ?? "10s", "callTimeout");
     this.payloadBytesMax = checkSizes(options).payloadBytesMax ?? PAYLOAD_BYTES_MAX;
     this.events = new EventHub<RuntimeEvents>(EVENT_NAMES, logger);

@@ -66,6 +66,7 @@ export class TestCluster extends RunClient implements AsyncDisposable {
       },
       nodeIds: () => Promise.resolve(cluster.nodeIds),
       interceptors: cluster.interceptors,
+      redactErrors: cluster.redactErrors,
     });
     this.#cluster = cluster;
   }

@@ -206,6 +206,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
       nodeId: NODE_ID,
       nodeIds: () => Promise.resolve([NODE_ID]),
       interceptors: checkInterceptors("interceptors", options.interceptors),
+      redactErrors: options.redactErrors,
     });
     this.#parts = world;
     this.#instance = instance;

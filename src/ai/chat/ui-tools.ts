@@ -4,7 +4,9 @@
  * tool which model called it. Nothing here affects the history.
  */
 
+import type { InnerClient } from "../../api/clients/start-request.ts";
 import type { StepContext } from "../../api/workflows/context.ts";
+import { maskText } from "../../model/failures/masking.ts";
 import { caught } from "../../util/base/logger.ts";
 import { definedFields, type ModelResponse } from "../base/model-spec.ts";
 import { asJson, callsOf } from "../tools/tool-calls.ts";
@@ -136,7 +138,9 @@ export class ToolOutputWriter {
     });
   }
 
-  error(step: StepContext, errorText: string): Promise<void> {
+  /** The stream is stored and a browser reads it, so the text is masked like the step's error. */
+  error(step: StepContext, text: string): Promise<void> {
+    const errorText = (step.client as InnerClient).redactErrors ? maskText(text) : text;
     return this.#write(step, { type: "tool-output-error", errorText });
   }
 

@@ -194,6 +194,7 @@ export interface NewestWorkflows {
 /** The client that a node's built-in workflows use. */
 export interface InnerClient extends BulkClient, NewestWorkflows {
   readonly payloadBytesMax: number;
+  readonly redactErrors: boolean;
   /**
    * Returns a client whose starts inherit this metadata, and with `startsNoHandler` have no
    * `onFailure`. It calls `wrap`'s service.

@@ -3,7 +3,8 @@
  * workflow libraries. The evidence is the names of their parameters, which prove nothing: it only
  * leads to a warning, or to advice in the error of a run that fails anyway.
  */
-import { failureOf, isInstance } from "../../model/failures/failure.ts";
+import { failureOf } from "../../model/failures/failure.ts";
+import { isInstance } from "../../model/failures/thrown.ts";
 
 type AnyFunction = (...args: never[]) => unknown;
 

@@ -5,8 +5,9 @@
 import { ContextMisuseError } from "../../errors/index.ts";
 import type { PendingOperation } from "../../machine/base/effects.ts";
 import type { Failure } from "../../model/commands/command.ts";
-import { isGivenUp, isInstance, isRolledBack } from "../../model/failures/failure.ts";
+import { isGivenUp, isRolledBack } from "../../model/failures/failure.ts";
 import { type RetryDecision, retryDecision } from "../../model/failures/retry-policy.ts";
+import { isInstance } from "../../model/failures/thrown.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { Logger } from "../../util/base/logger.ts";
 import type { Random } from "../../util/system/random.ts";

@@ -20,7 +20,7 @@
  */
 import { type CancelledError, SagaFailedError } from "../../errors/index.ts";
 import type { RunStart } from "../../model/commands/command.ts";
-import { isInstance } from "../../model/failures/failure.ts";
+import { isInstance } from "../../model/failures/thrown.ts";
 import {
   type EndingOptions,
   encodeContinuing,

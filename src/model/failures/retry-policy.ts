@@ -14,15 +14,8 @@ import {
   parseDuration,
   parseTimeLeft,
 } from "../../util/text/duration.ts";
-import {
-  errorOf,
-  failureOf,
-  hasCode,
-  isInstance,
-  matchesError,
-  read,
-  suppressedPartsOf,
-} from "./failure.ts";
+import { errorOf, failureOf, hasCode, matchesError, suppressedPartsOf } from "./failure.ts";
+import { isInstance, read } from "./thrown.ts";
 
 /** How a step is retried. */
 export interface RetryPolicy {

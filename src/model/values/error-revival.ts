@@ -118,6 +118,11 @@ export function classNamesOf(error: object): readonly string[] {
   }
 }
 
+/** Makes the copy of an error match the same classes by name. */
+export function inheritClassNames(copy: object, error: object): void {
+  decodedClassNames.set(copy, classNamesOf(error));
+}
+
 function namesInChain(error: object): string[] {
   const names: string[] = [];
   let prototype: unknown = Object.getPrototypeOf(error);

@@ -2,7 +2,8 @@
  * Adapts a user's logger: to the order of its arguments, to errors that it throws, and to what it
  * may see of errors.
  */
-import { maskErrors, redactError } from "../../model/failures/redaction.ts";
+import { maskErrors } from "../../model/failures/masking.ts";
+import { redactError } from "../../model/failures/redaction.ts";
 import { CAUGHT, type LineLevel, type Logger, wrapLogger } from "../../util/base/logger.ts";
 import { catchRejection } from "../../util/base/thenable.ts";
 import { defaultLogger, type LogLevel, serializeError, warnOfLoggerError } from "./logging.ts";

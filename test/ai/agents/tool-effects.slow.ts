@@ -71,6 +71,14 @@ describe.each(MODES)("$name, replay $replay", (sdk) => {
     expect(await (await open(fail, tool, step)).outcome()).toMatchObject({ read, calls });
   });
 
+  test("a tool's error reaches the page and the model without the values of its query", async () => {
+    const leak = () => Promise.reject(new Error("GET https://shop.test/?token=s3cret failed"));
+    const { outcome, run } = await open(leak, {});
+    expect((await outcome()).read).toContain("?token=[redacted] failed");
+    const chunks = await Array.fromAsync(run().stream("answer", { follow: false }));
+    expect(JSON.stringify(chunks)).not.toContain("s3cret");
+  });
+
   test("an MCP tool that times out may have run", async () => {
     const { outcome } = await open(hang, mcp(), { timeout: "1m" });
     expect(await outcome()).toMatchObject({

@@ -10,6 +10,7 @@ import {
   defineGraph,
   defineWorkflow,
   type Logger,
+  matchesError,
   NonRetryableError,
   NoQuorumError,
   type WorkflowRun,
@@ -18,7 +19,8 @@ import {
 import { TestCluster, TestRuntime } from "raftwork/testing";
 import { describe, expect, test, vi } from "vitest";
 import { errorOf, failureOf } from "../../../src/model/failures/failure.ts";
-import { maskErrors, redactError } from "../../../src/model/failures/redaction.ts";
+import { maskErrors } from "../../../src/model/failures/masking.ts";
+import { redactError } from "../../../src/model/failures/redaction.ts";
 import { serializeError } from "../../../src/runtime/options/logging.ts";
 import { checkOptions } from "../../../src/runtime/options.ts";
 import { temporaryDirectory } from "../../support/processes/directories.ts";
@@ -40,10 +42,9 @@ class HttpError extends Error {
   code = "E_DECLINED";
   status = 402;
   requestId = "req_1";
-  config = {
-    headers: { Authorization: `Bearer ${TOKEN}`, Cookie: [TOKEN], accept: "text/plain" },
-    proxy: new Map([["Proxy-Authorization", TOKEN]]),
-  };
+  config = { headers: { "x-shop": TOKEN } };
+  headers = { Authorization: `Bearer ${TOKEN}`, Cookie: [TOKEN], accept: "text/plain" };
+  proxy = new Map([["Proxy-Authorization", TOKEN]]);
   response = { data: { reason: BODY } };
   responseBody = BODY;
   rawHeaders = ["Accept", "text/plain", "Authorization", TOKEN];
@@ -148,7 +149,7 @@ describe("a step that fails", () => {
           },
           { retry: { shouldRetry: (error) => seen.push(error) === 0 } },
         )
-        .catch(({ cause }) => [cause.response, cause.config.headers]),
+        .catch(({ cause }) => [cause.response, cause.headers]),
     );
     await using runtime = await TestRuntime.open({
       workflows: [pay],
@@ -171,17 +172,21 @@ describe("a step that fails", () => {
       traced: { "x-request-id": "r1", authorization: "auth_1", card: { Authorization: "A1B2" } },
       reviewed: { accept: false, authorization: "auth_1" },
       posted: { accept: "*/*", payment: { authorization: "auth_1" } },
-      links: ["https://pay.test/confirm?token=t1&key=k1", '["http://a.test:80","ada@a.test"]'],
+      links: ["https://pay.test/confirm", '["http://a.test:80","ada@a.test"]'],
       payment: { authorization: "auth_1" },
       approvals: [{ Authorization: "831000" }, { Authorization: "AUTH-1234567" }],
       declined: { Authorization: "declined", cookie: "oatmeal" },
       fieldErrors: { authorization: ["Token expired"] },
+      request: { days: 3, method: "card" },
+      options: ["red", "green"],
+      response: { method: "GET", status: 429, headers: { "retry-after": "3" } },
+      next: { method: "POST", url: "https://pay.test/capture" },
     };
-    const credentials = { request: { authorization: `Bearer ${TOKEN}` } };
+    const credentials = { sent: { authorization: `Bearer ${TOKEN}` } };
     const pay = thrower(() => Object.assign(new Error("no"), data, credentials));
     await using runtime = await TestRuntime.open({ workflows: [pay] });
     await expect(runtime.runWorkflow(pay)).rejects.toMatchObject({
-      cause: { cause: { ...data, request: { authorization: "[redacted]" } } },
+      cause: { cause: { ...data, sent: { authorization: "[redacted]" } } },
     });
   });
 
@@ -268,12 +273,25 @@ test("a runtime redacts every error that it logs, and refuses a redactErrors tha
   );
 });
 
-describe("a redacted error", () => {
+describe("an error in logs and in the history", () => {
   test.each([
     ["postgres://app:s3@cret@db:5432/shop", "postgres://app:[redacted]@db:5432/shop"],
     ["redis://:s3cret@cache", "redis://:[redacted]@cache"],
     ["https://ghp_s3cret@git.test/a.git", "https://[redacted]@git.test/a.git"],
-    ["GET /v1?page=2&api_key=s3cret&x=1", "GET /v1?page=2&api_key=[redacted]&x=1"],
+    [
+      "GET /v1?page=2&api_key=s3cret&x=1",
+      "GET /v1?page=[redacted]&api_key=[redacted]&x=[redacted]",
+    ],
+    [
+      "(https://a.test/?f[a]=it's(s3cret)&up), reason",
+      "(https://a.test/?f[a]=[redacted]&up), reason",
+    ],
+    ["to 'https://a.test/b==?sig=s3cret'.", "to 'https://a.test/b==?sig=[redacted]'."],
+    ["https://a.test/?s3cret-s3cret-s3cret", "https://a.test/?[redacted]"],
+    ["https://a.test/?q=a b&token=s3cret", "https://a.test/?q=[redacted] b&token=[redacted]"],
+    ["https://a.test/#access_token=s3cret", "https://a.test/#access_token=[redacted]"],
+    ["at f (file:///app/a.js?v=7:10:5)", "at f (file:///app/a.js?v=[redacted]:10:5)"],
+    ["set a=?,b=? or /^(?=.*x)/?", "set a=?,b=? or /^(?=.*x)/?"],
     ['"Bearer sk_live_s3cret" is invalid', '"Bearer [redacted]" is invalid'],
     ['data: { password: "s3cret", name: 1 }', 'data: { password: "[redacted]", name: 1 }'],
     ['in {"variables":{"apiKey":"s3cret"}}', 'in {"variables":{"apiKey":"[redacted]"}}'],
@@ -282,11 +300,46 @@ describe("a redacted error", () => {
     ["http://mail.test:8025/users/ada@mail.test", "http://mail.test:8025/users/ada@mail.test"],
     ["at file:///app/node_modules/@scope/a.js:1:2", "at file:///app/node_modules/@scope/a.js:1:2"],
   ])("has %s as %s", (text, expected) => {
-    const error = redactError(Object.assign(new Error(text), { url: text })) as Error;
-    expect(error).toMatchObject({ message: expected, url: expected });
-    expect(error.stack).toContain(`Error: ${expected}\n`);
+    const thrown = Object.assign(new Error(text, { cause: new Error(text) }), { url: text });
+    const stored = errorOf(failureOf(thrown, true));
+    for (const error of [
+      redactError(thrown) as Error,
+      maskErrors(thrown),
+      stored,
+      redactError(stored) as Error,
+    ]) {
+      expect(error).toMatchObject({
+        message: expected,
+        url: expected,
+        cause: { message: expected },
+      });
+      expect(error.stack).toContain(`Error: ${expected}\n`);
+    }
   });
 
+  test("is masked in a time that grows with its length alone", () => {
+    // A quadratic search of these would take hours.
+    for (const piece of [
+      "?",
+      "?a",
+      "?a=:1",
+      "&",
+      "://",
+      "a:",
+      ")",
+      "\\",
+      "Bearer a_",
+      "cookie: ",
+      'password:"\\',
+    ]) {
+      const text = `https://a.test/?a=${piece.repeat(500_000)}`;
+      for (const one of [text, text.replace("?a=", ""), piece.repeat(500_000)])
+        expect(maskErrors(one, true)).toBeTypeOf("string");
+    }
+  });
+});
+
+describe("a redacted error", () => {
   test("keeps the fields that identify a failure, and none that may hold a credential or data", () => {
     const kept = {
       constraint: "users_email_key",
@@ -385,6 +438,18 @@ const CARRIERS = [
   { "X-Api-Key": "A1B2" },
   { url: "postgres://app:A1B2@db/shop" },
   { message: "GET /v1?api_key=A1B2 failed" },
+  { response: { url: "https://a.test/?code=A1B2" } },
+  { response: { headers: { "set-cookie": "A1B2" } } },
+  { headers: { "private-token": "A1B2" } },
+  { request: { method: "POST", body: "A1B2" } },
+  { request: { query: "mutation", variables: { card: "A1B2" } } },
+  { response: { config: { url: "https://hooks.test/A1B2" } } },
+  { options: { headers: { "x-shop": "A1B2" } } },
+  { sent: { method: "GET", headers: { "x-shop": "A1B2" } } },
+  { requestBodyValues: { card: "A1B2" } },
+  { tried: new Set(["https://a.test/?code=A1B2"]) },
+  { tried: new Map([["https://a.test/?code=A1B2", 500]]) },
+  { message: 'no: {"response":{},"request":{"variables":{"card":"A1B2"}}}' },
 ];
 
 test.each(CARRIERS)("a stored error has no credential of %j", (fields) => {
@@ -461,7 +526,9 @@ describe("an error that a user logs", () => {
   test.each([
     ...CARRIERS,
     { headers: new Headers({ authorization: "A1B2" }) },
-    { url: new URL("https://app:A1B2@pay.test") },
+    { request: new Request("https://a.test", { headers: { "x-shop": "A1B2" } }) },
+    { response: new Response(null, { headers: { "set-cookie": "A1B2" } }) },
+    { url: new URL("https://app:A1B2@pay.test/?a=A1B2") },
     { config: { auth: { username: "A1B2" }, params: { key: "A1B2" }, data: "password=A1B2&a=1" } },
     { pageToken: "A1B2" },
     { params: { Key: "A1B2" } },
@@ -554,7 +621,46 @@ describe("an error that a user logs", () => {
   });
 });
 
-test("a stored error has no password in a URL object", () => {
-  const error = Object.assign(new Error("no"), { url: new URL(`https://a:${PASSWORD}@pay.test`) });
-  expect(errorOf(failureOf(error, true))).toHaveProperty("url.password", "%5Bredacted%5D");
+test("a masked field of a stored error keeps its type", () => {
+  const url = (secret: string) => new URL(`https://a:${secret}@pay.test/?a=${secret}`);
+  const fields = (secret: string) => ({
+    url: url(secret),
+    urls: new Set([url(secret)]),
+    byName: new Map([["token", secret]]),
+    body: JSON.stringify({ inner: JSON.stringify({ password: secret, url: `/a?b=${secret}` }) }),
+    at: new Date(0),
+  });
+  class Declined extends HttpError {}
+  class Expired extends Declined {}
+  const inner = new Expired(url(TOKEN).href, { cause: new Error("why") });
+  const stored = errorOf(failureOf(Object.assign(new Error("no"), fields(TOKEN), { inner }), true));
+  expect(stored).toMatchObject({
+    ...fields("[redacted]"),
+    inner: { code: "E_DECLINED", cause: { message: "why" } },
+  });
+  expect(matchesError(stored.inner, Declined)).toBe(true);
+  expect(dump(stored)).not.toContain(TOKEN);
+});
+
+test("a large request leaves room for the response", () => {
+  const request = { body: "x".repeat(10_000) };
+  const response = { data: "y".repeat(10_000) };
+  const stored = errorOf(failureOf(Object.assign(new Error("no"), { request, response }), true));
+  expect(stored).toMatchObject({ request: "[redacted]", response });
+});
+
+test("a step's name and a workflow's own error are not masked, but a promise's error is", async () => {
+  const link = "https://pay.test/?page=2";
+  const pay = defineWorkflow({ name: "pay", version: 1 }, async (ctx) => {
+    const step = await ctx
+      .step(link, () => Promise.reject(declined()), { retry })
+      .catch((error) => error);
+    const { id, value } = ctx.promise("paid");
+    await ctx.step("ask", ({ client }) => client.rejectPromise(id, declined()));
+    throw new Error(step.stepName, { cause: await value.catch((error) => error) });
+  });
+  await using runtime = await TestRuntime.open({ workflows: [pay], replay: "always" });
+  const { cause } = await runtime.runWorkflow(pay).catch((error) => error);
+  expect(cause).toMatchObject({ message: link, cause: { status: 402 } });
+  expect(dump(cause)).not.toContain(TOKEN);
 });

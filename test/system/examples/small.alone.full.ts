@@ -312,8 +312,10 @@ test("a failed request is logged without its token or body", async () => {
     ["--import", "tsx", "examples/observing/safe-logs.ts"],
     { cwd: root },
   );
-  expect(stdout).toBe("declined: insufficient funds, with the header [redacted]\n");
-  expect(stderr).toMatch(/err.status=402\n.*charges\?api_key=\[redacted\] failed/);
+  expect(stdout).toBe(
+    "declined: insufficient funds, after POST https://pay.example/charges?token=[redacted] failed\n",
+  );
+  expect(stderr).toMatch(/err.status=402\n.*charges\?token=\[redacted\] failed/);
   expect(stderr).not.toMatch(/sk_test|insufficient/);
 });
 

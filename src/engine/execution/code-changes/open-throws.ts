@@ -29,7 +29,7 @@ import { deferredAfter } from "../../../machine/operations/queues.ts";
 import { compensatedSaga, isEngineKey } from "../../../model/base/operation-key.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import type { Command } from "../../../model/commands/command.ts";
-import { isInstance } from "../../../model/failures/failure.ts";
+import { isInstance } from "../../../model/failures/thrown.ts";
 import type { CheckpointQueue } from "../base/checkpoint-queue.ts";
 import type { ExecutorState } from "../base/executor-state.ts";
 import { isHalted } from "../base/executor-state.ts";

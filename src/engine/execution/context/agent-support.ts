@@ -8,7 +8,7 @@ import { describeValue } from "../../../api/options.ts";
 import type { StepContext, StepOptions } from "../../../api/workflows/context.ts";
 import { CancelledError, SagaFailedError, WorkflowContinuedError } from "../../../errors/index.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
-import { isInstance } from "../../../model/failures/failure.ts";
+import { isInstance } from "../../../model/failures/thrown.ts";
 import type { ContextHost } from "./context-host.ts";
 
 const byExecutor = new WeakMap<object, AgentSupport>();

@@ -29,7 +29,8 @@ import type {
   Update,
 } from "../../../model/commands/command.ts";
 import { isFullHistory } from "../../../model/commands/run-commands.ts";
-import { failureOf, isInstance, suppressedPartsOf } from "../../../model/failures/failure.ts";
+import { failureOf, suppressedPartsOf } from "../../../model/failures/failure.ts";
+import { isInstance } from "../../../model/failures/thrown.ts";
 import { copyUnchecked } from "../../../model/values/deep-copy.ts";
 import {
   encodeChecked,

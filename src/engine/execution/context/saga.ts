@@ -13,7 +13,8 @@ import { CancelledError, SagaFailedError, WorkflowContinuedError } from "../../.
 import { parseOperationKey } from "../../../model/base/operation-key.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import { UNDOES_UNNAMED } from "../../../model/commands/fields/call-facts.ts";
-import { isInstance, isOnly } from "../../../model/failures/failure.ts";
+import { isOnly } from "../../../model/failures/failure.ts";
+import { isInstance } from "../../../model/failures/thrown.ts";
 import { SagaCleanUp } from "../operations/clean-up.ts";
 import type { StepWork } from "../operations/operation.ts";
 import { suppressUnhandled } from "../operations/promise-listeners.ts";

@@ -13,7 +13,8 @@ import {
   ScopeTimeoutError,
 } from "../../../errors/index.ts";
 import type { AfterFailure } from "../../../model/commands/fields/call-facts.ts";
-import { isInstance, isOnly } from "../../../model/failures/failure.ts";
+import { isOnly } from "../../../model/failures/failure.ts";
+import { isInstance } from "../../../model/failures/thrown.ts";
 import { cameFrom } from "../operations/error-sources.ts";
 import { NEVER, type Operation } from "../operations/operation.ts";
 import { countedAs, type Scope, scopeSegment } from "../operations/scope.ts";

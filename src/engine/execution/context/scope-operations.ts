@@ -6,7 +6,7 @@
 
 import { describeValue, optionsObject } from "../../../api/options.ts";
 import { InvalidArgumentError, SagaFailedError } from "../../../errors/index.ts";
-import { isInstance } from "../../../model/failures/failure.ts";
+import { isInstance } from "../../../model/failures/thrown.ts";
 import { caught } from "../../../util/base/logger.ts";
 import {
   type Duration,
