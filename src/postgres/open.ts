@@ -36,8 +36,7 @@ export interface PostgresSettings
   readonly url: string;
   readonly password: (() => Promise<string>) | undefined;
   readonly schema: string;
-  /** True if the URL selects a schema for the application, and the option `schema` is missing. */
-  readonly isUrlSchemaIgnored: boolean;
+  readonly environment: string | undefined;
 }
 
 /**
@@ -61,12 +60,6 @@ export async function openNode(node: OwnParts, settings: PostgresSettings): Prom
       ? new HeartbeatThread({ ...settings, watchdogMs, logger })
       : undefined;
   const database = await openDatabase(settings, node.logger);
-  if (settings.isUrlSchemaIgnored) {
-    node.logger.warn(
-      { database: database.name },
-      "the schema or search_path of the URL does not apply to the log, so all applications in this database form one cluster; set the option `schema` of postgresLog",
-    );
-  }
   const undo: (() => Promise<void> | void)[] = [() => database.close()];
   try {
     const clusterId = await openTables(database, settings.schema);

@@ -15,15 +15,14 @@ vi.mock("../../src/postgres/open.ts", () => ({
 }));
 
 const url = "postgres://shop:HUNTER2@db.test/shop";
-const COMMON = { url, isUrlSchemaIgnored: false };
 const DEFAULTS = {
-  ...COMMON,
+  url,
   schema: "raftwork",
   leaseMs: 2000,
   snapshotAfterBytes: 32 * 1024 * 1024,
 };
 const CHANGED = {
-  ...COMMON,
+  url,
   schema: "orders",
   environment: "live",
   leaseMs: 5000,

@@ -158,19 +158,6 @@ test("a copy without the positions of its sequences opens, and uses no id twice"
   expect(new Set(mails)).toEqual(new Set(["b"]));
 });
 
-test.each([
-  ["?schema=staging", {}, 1],
-  ["?options=-c%20search_path%3Dstaging", {}, 1],
-  ["?schema=staging", { schema: "raftwork" }, 0],
-  ["?application_name=schema", {}, 0],
-])(
-  "a URL with %s and the options %j logs %d warnings that name `schema`",
-  async (search, log, count) => {
-    await open((await server.createDatabase()) + search, "a", log);
-    expect(warnings("the option `schema`")).toHaveLength(count);
-  },
-);
-
 test("a node whose main thread was blocked for longer than the lease logs a warning that names it", async () => {
   const url = await server.createDatabase();
   const log = { lease: "400ms" };
