@@ -570,7 +570,7 @@ export const NODE_CALLS = {
     inWorkflow((ctx, value, { pool }) =>
       ctx.step(
         "save",
-        transactions(pool).transaction(() => value),
+        transactions(pool).transaction((tx) => tx.query("select").then(() => value)),
         ONE_ATTEMPT,
       ),
     ),

@@ -473,18 +473,28 @@ describe("misuse", () => {
     expect(await names()).toEqual(["a"]);
   });
 
-  test("a function that ignores tx gets one warning, and one with nothing to write gets none", async () => {
-    const lines: LogLine[] = [];
-    const on = await openRuntime({ logger: recordingLogger(lines) });
-    const warnings = () => lines.filter(({ message }) => message.includes("does not use tx"));
+  test("a function that ignores tx is not called, and one with nothing to write is", async () => {
     const idle = (tx: PoolClient) => Promise.all([].map((name) => insert(tx, name)));
-    for (const fn of [save, idle, idle.bind(null), (...all: [PoolClient]) => idle(...all)])
-      await runStep(db.transaction<unknown>(fn), ONCE, on);
-    expect(warnings()).toEqual([]);
-    const without = async () => (await pool.query("select 1")).rows;
-    const unused = async (_tx: PoolClient) => (await pool.query("select 2")).rows;
-    for (const fn of [without, unused, without]) await runStep(db.transaction(fn), ONCE, on);
-    expect(warnings()).toHaveLength(2);
+    for (const fn of [idle, idle.bind(null), (...all: [PoolClient]) => idle(...all)])
+      await runStep(db.transaction<unknown>(fn));
+    for (const fn of [() => save(pool), async (_tx: PoolClient) => save(pool)])
+      await expect(runStep(db.transaction(fn))).rejects.toThrow("never mentions it");
+    expect(await names()).toEqual([]);
+  });
+
+  test("a library transaction that begins while another waits fails the attempt", async () => {
+    const overlapping = db.transaction(async (tx) => {
+      await tx.query("begin");
+      const second = async () => {
+        await tx.query("begin");
+        await insert(tx, "second");
+        await tx.query("commit");
+      };
+      const failed = await second().catch(() => new Error("Failed query"));
+      await tx.query("rollback");
+      if (failed) throw failed;
+    });
+    await expect(runStep(overlapping)).rejects.toThrow("one at a time");
   });
 
   const styles = {
@@ -514,7 +524,7 @@ describe("misuse", () => {
   );
 
   test("nested transactions are savepoints, and `release` has no effect", async () => {
-    const script = ["BEGIN", "a", "START TRANSACTION", "b", "begin;", "c", "rollback", "ROLLBACK"];
+    const script = ["START TRANSACTION", "b", "rollback", "begin;", "c", "ROLLBACK", "BEGIN", "a"];
     const own = ["savepoint own", "e", "rollback work to own"];
     const fn = db.transaction(async (tx, { attempt }) => {
       for (const text of [...script, "d", ...own, "COMMIT /*traceparent='00'*/"]) {
@@ -706,7 +716,7 @@ describe("the table", () => {
   test("is created by a user who owns the schema, but may not create one", async () => {
     await query(url, "create role owner login; create schema raftwork authorization owner");
     const limited = transactions(openPool(url.replace("test@", "owner@")));
-    expect(await runStep(limited.transaction(() => 7))).toBe(7);
+    expect(await runStep(limited.transaction((tx) => tx.query("select").then(() => 7)))).toBe(7);
   });
 
   test.each(["key text constraint steps_v2 primary key", "name text"])(
