@@ -94,21 +94,17 @@ describe("calls on one transaction", () => {
   );
   const paid = (payload) => ({ name: "paid", payload });
   // Each call has a mark, by which the connection knows its statement.
-  const start = (mark, workflowId) => ({ workflowId, signal: paid(1), memo: { mark } });
-  const starts = (mark, id) => [{ input: 1, ...start(mark, id) }, { input: 2 }];
-  const QUICK = {
-    start: (tx, mark, id = mark) => jobs.startWorkflow(tx, order, 1, start(mark, id)),
-    starts: (tx, mark, id = mark) => jobs.startWorkflows(tx, order, starts(mark, id)),
-    signal: (tx, mark, id = mark) => jobs.signal(tx, id, "paid", { mark }),
-    cancel: (tx, mark, id = mark) => jobs.cancel(tx, id, { reason: mark }),
-  };
+  const start = (mark) => ({ signal: paid(1), memo: { mark } });
+  const starts = (mark) => [{ input: 1, ...start(mark) }, { input: 2 }];
   const CALLS = {
-    ...QUICK,
-    slowStart: (tx, mark, id = mark) => jobs.startWorkflow(tx, checked, 1, start(mark, id)),
-    slowStarts: (tx, mark, id = mark) => jobs.startWorkflows(tx, checked, starts(mark, id)),
-    invalid: (tx, mark, id = mark) => jobs.startWorkflow(tx, order, "one", { workflowId: id }),
-    invalidSlowly: (tx, mark, id = mark) =>
-      jobs.startWorkflow(tx, checked, -1, { workflowId: id, signal: paid(-1) }),
+    start: (tx, mark) => jobs.startWorkflow(tx, order, 1, start(mark)),
+    starts: (tx, mark) => jobs.startWorkflows(tx, order, starts(mark)),
+    signal: (tx, mark) => jobs.signal(tx, mark, "paid", { mark }),
+    cancel: (tx, mark) => jobs.cancel(tx, mark, { reason: mark }),
+    slowStart: (tx, mark) => jobs.startWorkflow(tx, checked, 1, start(mark)),
+    slowStarts: (tx, mark) => jobs.startWorkflows(tx, checked, starts(mark)),
+    invalid: (tx) => jobs.startWorkflow(tx, order, "one"),
+    invalidSlowly: (tx, mark) => jobs.startWorkflow(tx, checked, -1, start(mark)),
   };
   const names = Object.keys(CALLS);
 
@@ -119,17 +115,6 @@ describe("calls on one transaction", () => {
     return { sent, query: async (_text, [lines]) => sent.push(markOf(lines)) };
   }
 
-  test.each(Object.keys(QUICK))("send a %s at once, as a plain query is", async (name) => {
-    const tx = connection();
-    const call = QUICK[name](tx, "a");
-    expect(tx.sent).toEqual(["a"]);
-    await call;
-  });
-
-  const TRIPLES = names.flatMap((a) => names.flatMap((b) => names.map((c) => [a, b, c])));
-  const placesOf = (three, isInvalid) =>
-    three.flatMap((name, at) => (name.startsWith("invalid") === isInvalid ? [`${at}`] : []));
-
   test.each([
     { way: "the transaction", wrap: (tx) => tx },
     {
@@ -137,74 +122,29 @@ describe("calls on one transaction", () => {
       // oxlint-disable-next-line unicorn/no-thenable -- as in Drizzle, Knex and postgres.js
       wrap: (tx) => (text, lines) => ({ then: (resolve) => resolve(tx.query(text, [lines])) }),
     },
-  ])("insert one id in order, and before any of them rejects, given $way", async ({ wrap }) => {
-    for (const three of TRIPLES) {
-      const [tx, rejected] = [connection(), []];
-      const wrapped = wrap(tx);
-      const calls = three.map((name, at) => CALLS[name](wrapped, `${at}`, "shared"));
-      for (const [at, call] of calls.entries()) call.catch(() => rejected.push(`${at}`));
-      await Promise.all(calls).catch(() => null);
-      expect(tx.sent, three.join()).toEqual(placesOf(three, false));
-      await Promise.allSettled(calls);
-      expect(rejected, three.join()).toEqual(placesOf(three, true));
-    }
-  });
-
-  test.each([
-    { way: "the transaction", wrap: (tx) => tx },
-    { way: "a wrapper of its own", wrap: (tx) => ({ ...tx }) },
-  ])("insert other ids before any of them rejects, if each is given $way", async ({ wrap }) => {
-    for (const three of TRIPLES) {
+  ])("insert in their order, before the program can roll back, given $way", async ({ wrap }) => {
+    for (const pair of names.flatMap((a) => names.map((b) => [a, b]))) {
       const tx = connection();
-      await Promise.all(three.map((name, at) => CALLS[name](wrap(tx), `${at}`))).catch(() => null);
-      expect(new Set(tx.sent), three.join()).toEqual(new Set(placesOf(three, false)));
+      const calls = pair.map((name, at) => CALLS[name](wrap(tx), `${at}`));
+      await Promise.all([Promise.reject(new Error("own")), ...calls]).catch(() => null);
+      const sent = pair.flatMap((name, at) => (name === "invalid" ? [] : `${at}`));
+      expect(tx.sent, pair.join()).toEqual(sent);
+      const outcomes = (await Promise.allSettled(calls)).map(({ reason }) => reason?.code);
+      expect(outcomes).toEqual(
+        pair.map((name) => (name.startsWith("invalid") ? "ERR_VALIDATION_FAILED" : undefined)),
+      );
     }
   });
 
-  test.each(["slowStart", "slowStarts", "invalidSlowly"])(
-    "do not wait for a %s of another id, because a rollback would not wait either",
-    async (slow) => {
-      const [tx, quick] = [connection(), Object.keys(QUICK)];
-      const calls = [CALLS[slow](tx, "a"), ...quick.map((name) => QUICK[name](tx, name))];
-      expect(tx.sent).toEqual(quick);
-      await Promise.allSettled(calls);
-    },
-  );
-
-  test("do not wait for each other if they have no id", async () => {
-    const tx = connection();
-    const calls = [checked, order].map((workflow) =>
-      jobs.startWorkflow(tx, workflow, 1, { memo: { mark: workflow.name } }),
-    );
-    expect(tx.sent).toEqual(["order"]);
-    await Promise.all(calls);
+  test("name the start that an asynchronous schema refuses", async () => {
+    const inserted = jobs.startWorkflows(connection(), checked, [{ input: 1 }, { input: -1 }]);
+    await expect(inserted).rejects.toMatchObject({ code: "ERR_VALIDATION_FAILED", index: 1 });
   });
 
-  test.each([
-    { what: "signals its own id", call: async (tx) => CALLS.signal(tx, await nextTurn("b"), "a") },
-    { what: "makes a call that fails", call: (tx) => CALLS.invalid(tx, "b").catch(() => true) },
-  ])("do not hang if a schema $what", async ({ call }) => {
-    const pool = connection();
-    const input = z.number().refine(() => call(pool).then(() => true));
-    const calling = defineWorkflow({ name: "calling", version: 1, input }, async () => {});
-    await jobs.startWorkflow(pool, calling, 1, { workflowId: "a", memo: { mark: "a" } });
-    expect(pool.sent.at(-1)).toBe("a");
-  });
-
-  test("that fail do not wait for the schema of an earlier request on the same pool", async () => {
-    const input = z.number().refine(() => new Promise(() => {}));
-    const hanging = defineWorkflow({ name: "hanging", version: 1, input }, async () => {});
-    const pool = connection();
-    void jobs.startWorkflow(pool, hanging, 1);
+  test("pass on the error of the database, whatever the schema says later", async () => {
+    const tx = { query: () => Promise.reject(new Error("down")) };
+    await expect(CALLS.invalidSlowly(tx, "a")).rejects.toThrow("down");
     await nextTurn();
-    await expect(CALLS.invalid(pool)).rejects.toMatchObject({ code: "ERR_VALIDATION_FAILED" });
-  });
-
-  test("hold back no call on another transaction, whose rollback would not wait", async () => {
-    const [one, other] = [connection(), connection()];
-    const calls = [CALLS.slowStart(one, "a"), CALLS.signal(other, "a")];
-    expect(other.sent).toEqual(["a"]);
-    await Promise.all(calls);
   });
 });
 

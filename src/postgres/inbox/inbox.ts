@@ -2,6 +2,10 @@
  * `inbox`: starts, signals and cancels as rows in the caller's transaction. Each call is one
  * statement with one text parameter, and reads nothing, so it works through any library and needs
  * only the privilege to insert.
+ *
+ * Invariant: a call hands its statement to the transaction before it returns, as a plain query
+ * does, because a statement that follows a rollback commits by itself. So an asynchronous schema
+ * answers after the insert. The leader validates every row again.
  */
 import { randomUUID } from "node:crypto";
 import { type BulkStart, checkedItem, checkedStarts } from "../../api/clients/bulk-start.ts";
@@ -13,6 +17,7 @@ import type {
   StartArgs,
   StartOptions,
 } from "../../api/clients/run.ts";
+import type { SignalRequest } from "../../api/clients/service.ts";
 import {
   type StartableWorkflow,
   type StartInput,
@@ -43,13 +48,16 @@ import { encodeChecked } from "../../model/values/payload-codec.ts";
 import { silentLogger } from "../../util/base/logger.ts";
 import { isThenable } from "../../util/base/thenable.ts";
 import { type ByteSize, bytesOf } from "../../util/text/byte-text.ts";
-import { checkSchema, quoted } from "../database/schema.ts";
+import { checkSchema, checkUrlSchema, quoted, urlOfPool } from "../database/schema.ts";
 import { checkKeys } from "../postgres-log.ts";
-import { inCallOrder } from "./call-order.ts";
 
 /** Options of `inbox`. */
 export interface InboxOptions {
-  /** The `schema` that the nodes pass to `postgresLog`. @defaultValue "raftwork" */
+  /**
+   * The `schema` that the nodes pass to `postgresLog`. It is required for a pool whose URL selects
+   * a schema.
+   * @defaultValue "raftwork"
+   */
   schema?: string | undefined;
   /**
    * Interceptors whose `metadata` functions are called for each start. The nodes do not call their
@@ -92,7 +100,8 @@ type OptionsOf<W extends AnyWorkflow> = StartOptions & SignalOfStart<SignalsOf<W
 export interface Inbox {
   /**
    * Inserts the start of a run, and returns its workflow id. If you pass a definition, the input is
-   * validated before the insert. If you pass a name, the leader validates it at the delivery.
+   * validated before the insert, or after it if the schema is asynchronous. If you pass a name,
+   * only the leader validates it, at the delivery.
    *
    * @throws {ValidationError} if the input or a signal's payload does not match the definition's
    * schema.
@@ -122,7 +131,8 @@ export interface Inbox {
   ): Promise<InboxStart>;
   /**
    * Inserts many starts with one statement, and returns their workflow ids in the same order. If
-   * one start is invalid, none is inserted.
+   * one start is invalid, none is inserted, unless an asynchronous schema finds that: then roll
+   * back, or the valid ones start.
    *
    * @throws the errors of `inbox.startWorkflow`, with the position of the invalid start in the
    * field `index`.
@@ -182,10 +192,9 @@ interface Settings {
 /** A row. Neither column has a tab or a line break, so those separate them in the parameter. */
 interface Row extends InboxStart {
   readonly body: string;
+  /** Throws if the call is invalid. Returns a promise only if a schema is asynchronous. */
+  readonly validate?: () => unknown;
 }
-
-/** A promise only if a schema is asynchronous. */
-type Eventually<T> = T | Promise<T>;
 
 /** Limit on the bodies of one call. A string cannot be much longer. */
 const STATEMENT_BYTES_MAX = 256 * 1024 * 1024;
@@ -218,54 +227,50 @@ export function inbox(options?: InboxOptions): Inbox {
   const schema = checkSchema("inbox.schema", given.schema);
   const interceptors = checkInterceptors("inbox.interceptors", given.interceptors);
   const settings = { schema, interceptors, limitBytes };
-  const insert = (tx: InboxTransaction, ids: unknown[], prepare: () => Eventually<Row[]>) =>
-    inCallOrder(tx, { ids, prepare, send: inserter(tx, schema) });
+  const insert = async (tx: InboxTransaction, rows: readonly Row[], validation?: unknown) => {
+    // If the insert fails, its error is the one to report.
+    const validated = Promise.resolve(validation);
+    validated.catch(() => null);
+    checkUrlSchema("inbox.schema", given.schema, urlOfPool(tx));
+    await insertRows(tx, schema, rows);
+    await validated;
+  };
   return {
     startWorkflow: async (tx, workflow, ...[input, start]: unknown[]) => {
-      const [row] = await insert(tx, [idOf(start)], () =>
-        once(startRow(workflow, input, start as StartInput, settings), (one) => [one]),
-      );
-      return { workflowId: (row as Row).workflowId };
+      const row = startRow(workflow, input, start as StartInput, settings);
+      await insert(tx, [row], row.validate?.());
+      return { workflowId: row.workflowId };
     },
     startWorkflows: async (tx, workflow, starts) => {
-      const ids = Array.isArray(starts) ? starts.map(idOf) : [];
-      const rows = await insert(tx, ids, () => startRows(workflow, starts, settings));
+      const rows = startRows(workflow, starts, settings);
+      await insert(tx, rows, validateFrom(0, rows));
       return rows.map(({ workflowId }) => ({ workflowId }));
     },
     signal: async (tx, workflowId, ...[name, payload, more]) => {
-      await insert(tx, [workflowId], () => {
-        assertWellFormed(workflowId, "signal: workflowId");
-        const { signalId } = optionsObject("signal", more, { known: ["signalId"] });
-        const checks = { call: "signal", workflowName: "", definition: undefined, limitBytes };
-        return once(signalRequest({ name, payload, signalId }, checks), (request) => {
-          const [values, sent] = inOneForm([request.payload]);
-          const body = JSON.stringify({ signal: { name, payload: sent, signalId }, values });
-          return [{ workflowId, body }];
-        });
-      });
+      assertWellFormed(workflowId, "signal: workflowId");
+      const { signalId } = optionsObject("signal", more, { known: ["signalId"] });
+      const checks = { call: "signal", workflowName: "", definition: undefined, limitBytes };
+      // Without a definition there is no schema, and so no promise.
+      const request = signalRequest({ name, payload, signalId }, checks) as SignalRequest;
+      const [values, sent] = inOneForm([request.payload]);
+      const body = JSON.stringify({ signal: { name, payload: sent, signalId }, values });
+      await insert(tx, [{ workflowId, body }]);
     },
     cancel: async (tx, workflowId, more) => {
-      await insert(tx, [workflowId], () => {
-        assertWellFormed(workflowId, "cancel: workflowId");
-        const { reason = "" } = optionsObject("cancel", more, { known: ["reason"] });
-        if (reason !== "") assertWellFormed(reason, "cancel.reason");
-        return [{ workflowId, body: JSON.stringify({ workflow: CANCEL_NAME, input: { reason } }) }];
-      });
+      assertWellFormed(workflowId, "cancel: workflowId");
+      const { reason = "" } = optionsObject("cancel", more, { known: ["reason"] });
+      if (reason !== "") assertWellFormed(reason, "cancel.reason");
+      const body = JSON.stringify({ workflow: CANCEL_NAME, input: { reason } });
+      await insert(tx, [{ workflowId, body }]);
     },
   };
 }
 
-/** Returns the workflow id in options that have not been checked. */
-function idOf(options: unknown): unknown {
-  return (options as StartOptions | null | undefined)?.workflowId;
-}
-
-/** Calls `use` before it returns, unless the value is a promise. */
-function once<T, R>(value: Eventually<T>, use: (value: T) => Eventually<R>): Eventually<R> {
-  return value instanceof Promise ? value.then(use) : use(value);
-}
-
-function inserter(tx: InboxTransaction, schema: string): (rows: readonly Row[]) => Promise<void> {
+async function insertRows(
+  tx: InboxTransaction,
+  schema: string,
+  rows: readonly Row[],
+): Promise<void> {
   const expected =
     "an object with query(text, values), or a tag that executes its statement and returns the result (docs/guide/inbox.md in the package has one for each library)";
   // Knex's transactions, and the tags of Drizzle and Kysely, are functions that only build
@@ -276,57 +281,59 @@ function inserter(tx: InboxTransaction, schema: string): (rows: readonly Row[]) 
     `insert into ${quoted(schema)}.inbox (workflow_id, body) select nullif(split_part(line, chr(9), 1), ''), split_part(line, chr(9), 2)::json from unnest(string_to_array(`,
     "::text, chr(10))) with ordinality as given(line, place) order by place",
   ];
-  return async (rows) => {
-    if (rows.length === 0) return;
-    const lines = rows.map(({ workflowId, body }) => `${workflowId}\t${body}`).join("\n");
-    const result: unknown =
-      typeof tx === "function"
-        ? tx(Object.assign([...parts], { raw: parts }), lines)
-        : tx.query(parts.join("$1"), [lines]);
-    // A tag that only builds a statement would lose the rows without an error.
-    if (!isThenable(result)) refuse("inbox: tx", expected, "one that returns no promise");
-    const answer = await result;
-    const isBuilder = ["execute", "getSQL"].some((method) => method in Object(answer));
-    if (typeof tx === "function" && (answer === undefined || isBuilder))
-      refuse("inbox: tx", expected, "one that returns no result");
-  };
+  if (rows.length === 0) return;
+  const lines = rows.map(({ workflowId, body }) => `${workflowId}\t${body}`).join("\n");
+  const result: unknown =
+    typeof tx === "function"
+      ? tx(Object.assign([...parts], { raw: parts }), lines)
+      : tx.query(parts.join("$1"), [lines]);
+  // A tag that only builds a statement would lose the rows without an error.
+  if (!isThenable(result)) refuse("inbox: tx", expected, "one that returns no promise");
+  const answer = await result;
+  const isBuilder = ["execute", "getSQL"].some((method) => method in Object(answer));
+  if (typeof tx === "function" && (answer === undefined || isBuilder))
+    refuse("inbox: tx", expected, "one that returns no result");
 }
 
-function startRows(
-  workflow: AnyWorkflow | string,
-  given: unknown,
-  settings: Settings,
-): Eventually<Row[]> {
+function startRows(workflow: AnyWorkflow | string, given: unknown, settings: Settings): Row[] {
   const field = "startWorkflows: starts";
-  const [starts, rows] = [checkedStarts(given), [] as Row[]];
   let actualBytes = 0;
-  const add = (row: Row): void => {
-    rows.push(row);
-    actualBytes += Buffer.byteLength(row.body);
-    if (actualBytes > STATEMENT_BYTES_MAX)
-      throw new PayloadTooLargeError({ field, limitBytes: STATEMENT_BYTES_MAX, actualBytes });
-  };
-  const failed = (error: unknown): never => {
-    throw Object.assign(Object(error) as Error, { index: rows.length });
-  };
-  const nextRow = (): Eventually<Row> => {
+  return Array.from(checkedStarts(given), (start, index) => {
+    let row: Row;
     try {
-      const { input, ...options } = checkedItem(starts[rows.length] as (typeof starts)[number]);
-      return startRow(workflow, input, options, settings);
+      const { input, ...options } = checkedItem(start);
+      row = startRow(workflow, input, options, settings);
     } catch (error) {
-      return failed(error);
+      return failAt(index, error);
     }
-  };
-  // An asynchronous schema checks one start at a time, because it may query a service.
-  const addRest = (): Eventually<Row[]> => {
-    while (rows.length < starts.length) {
-      const row = nextRow();
-      if (row instanceof Promise) return row.then(add, failed).then(addRest);
-      add(row);
+    actualBytes += Buffer.byteLength(row.body);
+    if (actualBytes <= STATEMENT_BYTES_MAX) return row;
+    throw new PayloadTooLargeError({ field, limitBytes: STATEMENT_BYTES_MAX, actualBytes });
+  });
+}
+
+/**
+ * Validates the rows from an index on. Returns a promise only if a schema is asynchronous, which
+ * checks one start at a time, because it may query a service.
+ */
+function validateFrom(first: number, rows: readonly Row[]): Promise<void> | undefined {
+  for (let index = first; index < rows.length; index += 1) {
+    try {
+      const result = rows[index]?.validate?.();
+      if (!(result instanceof Promise)) continue;
+      return result.then(
+        () => validateFrom(index + 1, rows),
+        (error: unknown) => failAt(index, error),
+      );
+    } catch (error) {
+      failAt(index, error);
     }
-    return rows;
-  };
-  return addRest();
+  }
+  return undefined;
+}
+
+function failAt(index: number, error: unknown): never {
+  throw Object.assign(Object(error) as Error, { index });
 }
 
 /**
@@ -338,7 +345,7 @@ function startRow(
   input: unknown,
   given: StartInput | undefined,
   { interceptors, limitBytes }: Settings,
-): Eventually<Row> {
+): Row {
   const options = startOptions(given, input);
   const isNamed = typeof workflow === "string";
   for (const key of ["callTimeout", "abortSignal", "version"] as const) {
@@ -388,11 +395,15 @@ function startRow(
     retentionMs: null,
   };
   const checks = { call: "startWorkflow.signal", workflowName: name, definition, limitBytes };
-  const uuid = (): string => (debounce ? "" : randomUUID());
-  const request = once(signal && signalRequest(signal, checks), (valid) =>
-    startRequest(checked, input, { choices, signal: valid, payloadBytesMax: limitBytes, uuid }),
-  );
-  return once(request, ({ workflowId }) => ({ workflowId, body }));
+  const workflowId = choices.workflowId ?? (debounce ? "" : randomUUID());
+  const parts = { choices, payloadBytesMax: limitBytes, uuid: () => workflowId };
+  const start = (valid: SignalRequest | undefined) =>
+    startRequest(checked, input, { ...parts, signal: valid });
+  const validate = (): unknown => {
+    const request = signal && signalRequest(signal, checks);
+    return request instanceof Promise ? request.then(start) : start(request);
+  };
+  return { workflowId, body, validate };
 }
 
 /**

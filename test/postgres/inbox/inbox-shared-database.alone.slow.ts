@@ -43,7 +43,10 @@ async function migrated(url = server.url(), role?: string) {
 
 test("calls in one Promise.all start no run if one of them makes the program roll back", async () => {
   const { jobs, begin, sql } = await migrated();
-  const input = z.number().refine(async (count) => count > 0);
+  // The schema answers after the statements that were sent before it.
+  const input = z
+    .number()
+    .refine(async (count) => (await tx.query("").catch(() => null), count > 0));
   const checked = defineWorkflow({ name: "checked", version: 1, input }, async () => {});
   const calls = [
     (tx) => jobs.startWorkflows(tx, echo, [{ input: 1 }, { input: 2 }]),
@@ -57,7 +60,7 @@ test("calls in one Promise.all start no run if one of them makes the program rol
   for (const pair of [
     ...pairs,
     ...pairs.map((one) => one.toReversed()),
-    [(one) => one.query("select 1 / 0"), calls[0]],
+    ...calls.map((call) => [(one) => one.query("select 1 / 0"), call]),
   ]) {
     await tx.query("begin");
     const made = pair.map((call) => call(tx));
