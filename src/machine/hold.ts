@@ -20,13 +20,13 @@ export function readEnvironment(source: RowSource): string | undefined {
   return readValue(source, ENVIRONMENT_KEY, ENVIRONMENT_CODEC.decode)?.name;
 }
 
-/** Stores the first name of the environment. Another name can hold the cluster. */
+/** Stores the first name of the environment, or its replacement. Another can hold the cluster. */
 export function applyEnvironment(
-  { environment, holds }: EnvironmentSet,
+  { environment, holds, replaces }: EnvironmentSet,
   changes: BatchChanges,
 ): CommandResult {
   const stored = readEnvironment(changes);
-  if (stored === undefined) {
+  if (stored === undefined || stored === replaces) {
     changes.putReadable(ENVIRONMENT_KEY, ENVIRONMENT_CODEC.encode({ name: environment }));
     return APPLIED;
   }

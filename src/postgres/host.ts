@@ -51,7 +51,7 @@ import { type Dependencies, Job, notify } from "./database/job.ts";
 import { InboxTableAdmin } from "./inbox/inbox-admin.ts";
 import { InboxDrain } from "./inbox/inbox-drain.ts";
 import { InboxTable } from "./inbox/inbox-table.ts";
-import { Environment } from "./log/environment.ts";
+import { Environment, type EnvironmentNames } from "./log/environment.ts";
 import { Heartbeat, type HeartbeatParts, type LiveNode } from "./log/heartbeat.ts";
 import { leaseLeadership } from "./log/leadership.ts";
 import { LocalState } from "./log/local-state.ts";
@@ -70,7 +70,8 @@ export interface PostgresHostOptions extends HostDependencies, Pick<HeartbeatPar
   readonly direct?: { readonly transport: Transport; readonly address: string } | undefined;
   readonly nodeId: string;
   readonly labels?: readonly string[] | undefined;
-  readonly environment?: string | undefined;
+  /** @defaultValue none: a copy of the database is not recognized */
+  readonly environment?: EnvironmentNames | undefined;
   readonly archive?: boolean | undefined;
   readonly leaseMs: number;
   readonly snapshotAfterBytes: number;
@@ -255,9 +256,9 @@ export class PostgresHost implements RaftHost {
     }
     direct?.transport.identify({ clusterId, incarnation: 1 });
     this.remoteDefinitions = new RemoteRegistry(parts);
-    const { environment: name } = this.#options;
-    const environment = name
-      ? new Environment({ ...this.#options, ...parts, database, name, group })
+    const { environment: names } = this.#options;
+    const environment = names
+      ? new Environment({ ...this.#options, ...parts, ...names, database, group })
       : null;
     if (environment !== null) this.log.firstEntry = () => environment.firstEntry();
     await environment?.admit();

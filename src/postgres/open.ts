@@ -23,16 +23,15 @@ import { ArchiveTable } from "./archive/archive-table.ts";
 import { openDatabase } from "./database/database.ts";
 import { ORIGIN, openTables, readClusterId } from "./database/tables.ts";
 import { PostgresHost, type PostgresHostOptions } from "./host.ts";
-import { InboxTableAdmin } from "./inbox/inbox-admin.ts";
-import { InboxTable } from "./inbox/inbox-table.ts";
+import { openInboxSnapshot, restoreInbox } from "./inbox/inbox-backup.ts";
+import { readIdentity } from "./log/environment.ts";
 import { HeartbeatThread } from "./log/heartbeat-thread.ts";
 import { LocalState } from "./log/local-state.ts";
-import { readEntries } from "./log/log.ts";
 import { expectUnused, readSnapshot, restoreSnapshot } from "./log/snapshots.ts";
 
 /** The validated options of `postgresLog`. */
 export interface PostgresSettings
-  extends Pick<PostgresHostOptions, "leaseMs" | "snapshotAfterBytes" | "environment" | "archive"> {
+  extends Pick<PostgresHostOptions, "leaseMs" | "snapshotAfterBytes" | "archive"> {
   readonly url: string;
   readonly password: (() => Promise<string>) | undefined;
   readonly schema: string;
@@ -63,6 +62,7 @@ export async function openNode(node: OwnParts, settings: PostgresSettings): Prom
   const undo: (() => Promise<void> | void)[] = [() => database.close()];
   try {
     const clusterId = await openTables(database, settings.schema);
+    const environment = { name: settings.environment, identity: await readIdentity(database) };
     const dataDir = node.dataDir || (await temporaryDirectory());
     const onEnded = async (): Promise<void> => {
       if (node.dataDir === "") await rm(dataDir, { recursive: true, force: true });
@@ -81,7 +81,7 @@ export async function openNode(node: OwnParts, settings: PostgresSettings): Prom
     undo.push(() => transport?.close());
     const listening = await transport?.listen(options?.listen);
     const direct = transport && { transport, address: options?.advertise ?? listening ?? "" };
-    const { leaseMs, snapshotAfterBytes, environment, archive } = settings;
+    const { leaseMs, snapshotAfterBytes, archive } = settings;
     const { labels } = node.execution;
     const own = { database, clusterId, backend, direct, leaseMs, snapshotAfterBytes, onEnded };
     return await NodeCore.open({ ...node, dataDir, guard }, (dependencies) =>

@@ -44,6 +44,8 @@ export interface EnvironmentSet {
   readonly environment: string;
   /** Holds the cluster if it has another environment. Only the first entry of a term may set it. */
   readonly holds: boolean;
+  /** A stored environment that this one replaces without a hold: the database's own identity. */
+  readonly replaces?: string | undefined;
 }
 
 /** Encoding of the cluster's environment. */
@@ -66,6 +68,7 @@ export const HOLD_FORMS: FormsOf<ClusterRelease | EnvironmentSet> = {
     requestId: id,
     environment: name,
     holds: flag,
+    replaces: optional(text),
   }),
 };
 

@@ -646,6 +646,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     requestId: bytes16,
     environment: queueName,
     holds: fc.boolean(),
+    replaces: fc.option(queueName, { nil: undefined }),
   }),
   fc.record<Deliver>({
     type: fc.constant("Deliver" as const),

@@ -7,8 +7,10 @@ import { postgresLog } from "raftwork/postgres";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { PostgresServer, postgresProgram, query } from "../../support/processes/postgres.ts";
 import { type LogLine, recordingLogger } from "../../support/recording-logger.ts";
+import { startPgBouncer } from "./proxy.ts";
 
 const SHORT = { lease: "1s" };
+const DENY_SERVER_ID = "revoke execute on function pg_control_system from public";
 const opened: WorkflowRuntime[] = [];
 let server: PostgresServer;
 let mails: string[] = [];
@@ -16,6 +18,7 @@ let lines: LogLine[] = [];
 
 beforeAll(async () => {
   server = await PostgresServer.start({ fsync: "off" });
+  await query(server.url(), "create user hosted");
 });
 afterEach(async () => {
   for (const runtime of opened.splice(0)) await runtime.close({ drain: 0 });
@@ -60,6 +63,7 @@ async function production(log = {}) {
   return { url, node };
 }
 
+const databaseOf = (url: string) => new URL(url).pathname.slice(1);
 const isHeld = (node: WorkflowRuntime) => node.cluster.info().held !== undefined;
 const warnings = (text: string) =>
   lines.filter(({ level, message }) => level === "warn" && message.includes(text));
@@ -86,21 +90,16 @@ describe("environment", () => {
     expect(isHeld(await open(copy, "d", { environment: "production" }))).toBe(true);
   });
 
-  test.each([{ environment: "production" }, {}])(
-    "another one is refused while a node with %j runs",
-    async (log) => {
-      const { url, node } = await production();
-      await node.close();
-      const running = await open(url, "running", { ...log, lease: "400ms" }, []);
-      await expect(
-        open(url, "stray", { environment: "staging", lease: "2s" }),
-      ).rejects.toMatchObject({
+  test("another one is refused while a node of the original runs", async () => {
+    const { node, url } = await production({ lease: "400ms" });
+    await expect(open(url, "stray", { environment: "staging", lease: "2s" })).rejects.toMatchObject(
+      {
         code: "ERR_DATABASE_MISMATCH",
-        message: expect.stringMatching(/"staging", found "production", in which the node running/),
-      });
-      expect([isHeld(running), mails]).toEqual([false, []]);
-    },
-  );
+        message: expect.stringMatching(/"staging", found "production", in which the node original/),
+      },
+    );
+    expect([isHeld(node), mails]).toEqual([false, []]);
+  });
 
   test("a node that has held the original by mistake stops when the original's nodes return", async () => {
     const { url, node } = await production();
@@ -129,13 +128,72 @@ describe("environment", () => {
     expect((await fatal).error).toMatchObject({ code: "ERR_DATABASE_MISMATCH" });
   });
 
-  test("a follower stores the first one, and a node without the option holds no copy", async () => {
+  test("a node without the option holds a copy of a named cluster, and is refused beside it", async () => {
+    const { url } = await production(SHORT);
+    expect(isHeld(await open(await copyOf(url), "laptop", SHORT))).toBe(true);
+    await expect(open(url, "unnamed", { lease: "2s" })).rejects.toThrow(
+      'set the option environment to "production"',
+    );
+    expect(mails).toEqual([]);
+  });
+});
+
+describe.each([
+  { rights: "no special rights", revoke: "select" },
+  { rights: "no access to the server's id", revoke: DENY_SERVER_ID },
+])("without the option environment, for a user with $rights,", ({ revoke }) => {
+  /** Returns the URL of a database for the user `hosted`. */
+  async function hosted(url: string): Promise<string> {
+    await query(url, `grant create on database ${databaseOf(url)} to hosted; ${revoke}`);
+    return url.replace("test@", "hosted@");
+  }
+
+  /** Returns the superuser's URL of a database with a mail that is due, and no running node. */
+  async function original(): Promise<string> {
     const url = await server.createDatabase();
-    const leader = await open(url, "leader");
-    await (await open(url, "follower", { environment: "production" })).close();
-    await leader.close();
-    expect(isHeld(await open(await copyOf(url), "without"))).toBe(false);
-    expect(isHeld(await open(url, "with", { environment: "staging" }))).toBe(true);
+    const node = await open(await hosted(url), "original", {}, []);
+    await node.startWorkflow(reminder, undefined, { workflowId: "r" });
+    await node.close();
+    return url;
+  }
+
+  async function fromTemplate(url: string): Promise<string> {
+    const name = `${databaseOf(url)}_copy`;
+    await query(server.url(), `create database ${name} template ${databaseOf(url)}`);
+    return server.url(name);
+  }
+
+  test.each([
+    { copy: "a dump", make: copyOf, log: {} },
+    { copy: "a template", make: fromTemplate, log: {} },
+    { copy: "a dump that gets the first name", make: copyOf, log: { environment: "staging" } },
+  ])("$copy is held until it is released", async ({ make, log }) => {
+    const copy = await hosted(await make(await original()));
+    const node = await open(copy, "copy", log);
+    expect([isHeld(node), mails]).toEqual([true, []]);
+    await node.cluster.release({ callTimeout: "2m" });
+    await node.getRun("r").waitForCompletion();
+    await node.close();
+    expect(isHeld(await open(copy, "again", log))).toBe(false);
+  });
+
+  test("the original runs for another user through PgBouncer, and gets a name node by node", async () => {
+    const url = await original();
+    await using pooler = await startPgBouncer(url);
+    const pooled = await open(pooler.url, "pooled");
+    await pooled.getRun("r").waitForCompletion();
+    const unnamed = await open(await hosted(url), "unnamed");
+    await pooled.close();
+    const named = await open(await hosted(url), "named", { environment: "production" });
+    await named.close();
+    await unnamed.runWorkflow(reminder);
+    const next = await open(await hosted(url), "next", { environment: "production" });
+    await unnamed.cluster.transfer({ to: "next" });
+    await next.cluster.transfer({ to: "unnamed" });
+    await unnamed.runWorkflow(reminder);
+    for (const node of [unnamed, next]) await node.close();
+    expect(warnings("is held")).toEqual([]);
+    expect(isHeld(await open(url, "stray", { environment: "staging" }))).toBe(true);
   });
 });
 
@@ -152,6 +210,7 @@ test("a copy without the positions of its sequences opens, and uses no id twice"
     "grant usage on schema raftwork to app; grant select, insert, update, delete on all tables in schema raftwork to app";
   await query(copy, `create user app; ${grants}`);
   const b = await open(copy.replace("test@", "app@"), "b", SHORT);
+  await b.cluster.release({ callTimeout: "2m" });
   await b.getRun("r").waitForCompletion();
   const [row] = await query(copy, "select id::integer from raftwork.node where name = 'b'");
   expect(row.id).toBeGreaterThan(150_001);
