@@ -145,7 +145,7 @@ export class PostgresHost implements RaftHost {
     this.#state = state;
     this.log = log;
     this.#inboxTable = new InboxTable(options.database);
-    this.inbox = new InboxTableAdmin(this.#inboxTable);
+    this.inbox = new InboxTableAdmin(this.#inboxTable, options.database);
     this.limits = checkLimits(options.limits);
     const labels = options.labels?.slice(0, LABELS_MAX);
     const self = { nodeId, labels, address: direct?.address ?? "", commandLevel: COMMAND_LEVEL };

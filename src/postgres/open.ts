@@ -12,7 +12,6 @@ import { DataDir } from "../replication/storage/base/data-dir.ts";
 import { LevelBackend } from "../replication/storage/level-backend.ts";
 import { expectUnlocked } from "../replication/storage/table/level-store.ts";
 import { openTransport } from "../runtime/host/open-transport.ts";
-import { countInbox } from "../runtime/inbox-counter.ts";
 import type { StateAt } from "../runtime/log-option.ts";
 import { NodeCore } from "../runtime/node-core.ts";
 import type { OwnParts } from "../runtime/node-parts.ts";
@@ -107,7 +106,10 @@ export async function restoreInto(
     await openTables(database, settings.schema);
     await expectUnused(database);
     await confirm(database.name);
-    await restoreSnapshot(database, state);
+    // One transaction, so that a failed restore leaves no rows in the inbox.
+    const transaction = await database.begin("read committed");
+    await restoreSnapshot(transaction, { ...state, pages: restoreInbox(transaction, state.pages) });
+    await transaction.query("commit");
   } finally {
     database.close();
   }
@@ -115,7 +117,7 @@ export async function restoreInto(
 
 /**
  * Copies the newest snapshot into a temporary directory, and passes it to `use` with the entries
- * after it.
+ * after it and the rows of the inbox.
  */
 export async function readLog<T>(
   settings: PostgresSettings,
@@ -126,7 +128,6 @@ export async function readLog<T>(
   const undo: (() => Promise<void> | void)[] = [() => database.close()];
   try {
     const clusterId = await readClusterId(database);
-    const inbox = await countInbox(new InboxTableAdmin(new InboxTable(database)));
     const dataDir = await temporaryDirectory();
     undo.push(() => rm(dataDir, { recursive: true, force: true }));
     const backend = await LevelBackend.open({ dataDir });
@@ -135,13 +136,14 @@ export async function readLog<T>(
     const snapshot = await readSnapshot(database, 0, () => signal.throwIfAborted());
     if (snapshot !== null) await local.install(snapshot.pages, snapshot.position, () => {});
     const position = local.position ?? { index: ORIGIN, term: ORIGIN, hash: NO_BYTES };
+    using inbox = await openInboxSnapshot(database, { isNode: false });
     return await use({
       ...position,
       clusterId,
       inbox,
       archive: new ArchiveTable(database),
       state: local.reader,
-      entries: readEntries(database, position.index),
+      entries: inbox.entriesAfter(position.index),
       // No node opens the copy, so its position need not advance.
       save: (changes) => local.save(changes, position, local.generation),
     });

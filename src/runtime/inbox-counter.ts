@@ -1,11 +1,11 @@
 /**
- * Counts the inbox for callers that must neither fail nor hang with it: scrapes, the dashboard,
- * backups and releases.
+ * Counts the inbox for callers that must neither fail nor hang with it: scrapes, the dashboard and
+ * releases.
  */
 import type { InboxAdmin, InboxCounts } from "../api/descriptions/inbox.ts";
 import type { Logger } from "../util/base/logger.ts";
 
-/** Time that a backup or a release waits for a count, and time that a poll does, in ms. */
+/** Time that a release waits for a count, and time that a poll does, in ms. */
 const WAIT_MS = 3000;
 const POLL_WAIT_MS = 1000;
 /**

@@ -1,12 +1,12 @@
 /**
- * Builds the state for an offline backup: applies a log to its saved state, without a node, up to
- * the first entry that does not apply.
+ * Builds the state for a backup that is offline or has an inbox: applies a log to its saved state,
+ * without a node, up to the first entry that does not apply.
  *
  * Invariants: the result has whole entries only, without a gap. Every command that it omits is
  * counted.
  */
 
-import type { InboxCounts } from "../api/descriptions/inbox.ts";
+import type { InboxSnapshot } from "../api/descriptions/inbox.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
 import { loadState } from "../engine/apply/apply-loop.ts";
 import { type CommandName, commandNames, isApplyBug } from "../engine/apply/failed-entry.ts";
@@ -28,11 +28,8 @@ export interface OfflineLog extends Position {
   readonly clusterId: string;
   readonly state: StateReader;
   readonly entries: Iterable<OfflineEntry> | AsyncIterable<OfflineEntry>;
-  /**
-   * Only for a database: the rows of its inbox before the log was read; null if they could not be
-   * counted.
-   */
-  readonly inbox?: InboxCounts | null;
+  /** Only for a database: the rows of its inbox at the last of the entries. */
+  readonly inbox?: InboxSnapshot;
   /** Only for a database: the histories that have left the state. */
   readonly archive?: PartSource;
   /** Writes changes into `state`, if that is a temporary copy. Otherwise they stay in memory. */
@@ -65,7 +62,10 @@ const SAVE_BYTES = 2 * 1024 * 1024;
  * @throws {StorageCorruptedError}
  * @throws {UnknownCommandError} if a newer version wrote one.
  */
-export async function applyLog(log: OfflineLog, signal: AbortSignal): Promise<OfflineState> {
+export async function applyLog(
+  log: OfflineLog,
+  signal: AbortSignal | undefined,
+): Promise<OfflineState> {
   // Apply changes the histories in its overlay in place, also if it then throws. So the changes of
   // each whole entry move to a second one.
   const state = new Overlay(log.state);
@@ -77,7 +77,7 @@ export async function applyLog(log: OfflineLog, signal: AbortSignal): Promise<Of
   let leftOut: LeftOut | null = null;
   let unsavedBytes = 0;
   for await (const entry of log.entries) {
-    signal.throwIfAborted();
+    signal?.throwIfAborted();
     const { index, term, bytes } = entry;
     lastEntry = { index, term };
     try {

@@ -44,6 +44,17 @@ export interface InboxFilter {
   readonly throughId?: number | undefined;
 }
 
+/** The rows of the inbox and the end of the log, at one moment. */
+export interface InboxSnapshot extends Disposable {
+  readonly rows: number;
+  /** The rows in their order, each in the form that a restore inserts. */
+  readonly pages: Iterable<readonly Uint8Array[]> | AsyncIterable<readonly Uint8Array[]>;
+  /** Yields the entries of the log that bring an earlier state to that moment. */
+  entriesAfter(
+    index: number,
+  ): AsyncIterable<{ readonly index: number; readonly term: number; readonly bytes: Uint8Array }>;
+}
+
 /** Reads and repairs the inbox from any node. A missing table counts as empty. */
 export interface InboxAdmin {
   counts(): Promise<InboxCounts>;
@@ -53,4 +64,7 @@ export interface InboxAdmin {
   retry(filter: InboxFilter): Promise<number>;
   /** Deletes rows, except those that the leader is delivering. Returns their number. */
   discard(filter: InboxFilter): Promise<number>;
+  /** False if the table is missing or has no page, and so no row. */
+  isUsed(): Promise<boolean>;
+  openSnapshot(): Promise<InboxSnapshot>;
 }

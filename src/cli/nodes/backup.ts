@@ -18,10 +18,16 @@ import type { ConfigFlags } from "../main.ts";
 /** Flags of `backup`. */
 export type BackupFlags = ServerFlags & OutputFlags & { readonly offline?: boolean | undefined };
 
+/** Flags of `restore`. */
+export interface RestoreFlags extends OutputFlags {
+  readonly yes?: boolean | undefined;
+  readonly discardInbox?: boolean | undefined;
+}
+
 /** Maximum number of omitted commands that are printed without `--json`. */
 const LEFT_OUT_LINES_MAX = 20;
 
-/** Writes a backup into a new file. */
+/** Writes a backup into a new file. Fails if that is incomplete, but keeps it. */
 export async function backup(file: string, config: ConfigFlags, flags: BackupFlags): Promise<void> {
   const { backupOffline, checkedPath, saveBackup } = await import("../../runtime/backup.ts");
   const source = await sourceOf(config, flags);
@@ -42,12 +48,18 @@ export async function backup(file: string, config: ConfigFlags, flags: BackupFla
     ...summary(info),
     ...logLines(info),
   ]);
-  if (info.inboxRows === undefined) return;
-  const rows =
-    info.inboxRows === null
-      ? "the inbox, whose rows could not be counted"
-      : `${rowsText(info.inboxRows, "undelivered")} of the inbox`;
-  process.stderr.write(`Warning: the backup omits ${rows}.\n`);
+  const missing = [
+    ...(info.leftOut ? [`the log from entry ${info.index + 1}`] : []),
+    ...omittedRows(info),
+  ];
+  if (missing.length === 0) return;
+  const message = `The backup is incomplete: it omits ${missing.join(" and ")}. The file is kept, and can be restored.`;
+  throw new CommandError(message, EXIT.failed);
+}
+
+function omittedRows({ inboxRows }: BackupInfo): string[] {
+  if (inboxRows === undefined) return [];
+  return [`${inboxRows === null ? "any rows" : rowsText(inboxRows, "undelivered")} of the inbox`];
 }
 
 /** Returns the server of a backup, or with `--offline` the options that name its data. */
@@ -74,11 +86,10 @@ function logLines({
   lastEntry,
   leftOut,
   commitIndex,
-  inboxRows,
 }: Partial<OfflineBackup>): string[] {
   if (lastEntry === undefined) return [];
   const lines = [
-    `It has the log through entry ${index}.${leftOut || inboxRows !== undefined ? "" : " Nothing was left out."}`,
+    `It has the log through entry ${index}.${leftOut ? "" : " Nothing was left out."}`,
   ];
   if (leftOut) {
     const { failed, reason, commandCount, commands } = leftOut;
@@ -101,7 +112,7 @@ function logLines({
 export async function restore(
   file: string,
   config: ConfigFlags,
-  flags: OutputFlags & { readonly yes?: boolean | undefined },
+  flags: RestoreFlags,
 ): Promise<void> {
   const backups = await import("../../runtime/backup.ts");
   const { dataDir, nodeId, encryption, log } = await optionsOf(config);
@@ -110,12 +121,13 @@ export async function restore(
     throw new CommandError(message, EXIT.usage);
   }
   let target: { dataDir?: string; nodeId?: string; database?: string } = {};
-  const options = { dataDir, nodeId, encryption, log };
+  const options = { dataDir, nodeId, encryption, log, discardInbox: flags.discardInbox };
   const info = await backups.restore(file, options, async (found, { database, ...to }) => {
     target = database === undefined ? { dataDir: to.dataDir, nodeId: to.nodeId } : { database };
     if (flags.yes === true) return;
     await confirm("restored", [
       ...summary(found),
+      ...omittedRows(found).map((rows) => `It omits ${rows}.`),
       database === undefined
         ? `This creates node ${to.nodeId} of a new cluster in ${to.dataDir}.`
         : `This creates a new cluster in the database ${database}.`,
@@ -156,11 +168,14 @@ async function optionsOf(config: ConfigFlags, prefix?: string): Promise<RuntimeO
   return options;
 }
 
-function summary({ clusterId, time, workflows }: BackupInfo): string[] {
+function summary({ clusterId, time, workflows, includedInboxRows }: BackupInfo): string[] {
   const runs = workflows.map(({ name, version, runs }) => `${runs} of ${name}@${version}`);
   return [
     `Backup of cluster ${clusterId} at ${new Date(time).toISOString()}.`,
     `Running runs: ${runs.join(", ") || "none"}.`,
+    ...(includedInboxRows
+      ? [`It has ${rowsText(includedInboxRows, "undelivered")} of the inbox.`]
+      : []),
   ];
 }
 

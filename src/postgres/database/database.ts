@@ -49,11 +49,21 @@ export interface Database {
    * connection. Never rejects.
    */
   listen(channel: string, onNotification: (payload: string) => void): Promise<void>;
+  /**
+   * Begins a transaction on a connection of its own, for work that needs several statements to be
+   * atomic. They are not sent again.
+   */
+  begin(mode: TransactionMode): Promise<Transaction>;
   /** Closes all connections, and sends the statements in flight again on new ones. */
   reconnect(): void;
   /** Closes all connections at once. Statements in flight reject. Idempotent. */
   close(): void;
 }
+
+type TransactionMode = "repeatable read read only" | "read committed";
+
+/** An open transaction. Closing it rolls it back, unless `commit` has been sent. */
+export type Transaction = Pick<Database, "name" | "query" | "close">;
 
 /** Options of a database. */
 export interface DatabaseOptions extends Pick<ConnectionParts, "url" | "password"> {
@@ -81,6 +91,8 @@ const SENDS_MAX = POOL_SIZE + 1;
  * read committed.
  */
 const CONFLICTS_MAX = 50;
+/** Longest pause in a transaction, in ms. A backup waits for its reader between statements. */
+const TRANSACTION_IDLE_MS = 600_000;
 const LOCKED_OUT_MS = 60_000;
 /** Time for a trial notification to arrive after its commit, in ms. */
 const NOTIFICATION_MS = 1000;
@@ -166,6 +178,22 @@ class PooledDatabase implements Database {
 
   readBinary<Row>(select: string, values: readonly Value[], columns: Columns<Row>): Promise<Row[]> {
     return this.#send(select, (on, tagged) => on.copy(tagged, values.map(textOf), columns));
+  }
+
+  async begin(mode: TransactionMode): Promise<Transaction> {
+    if (this.#isClosed) throw new RuntimeClosedError();
+    const connection = this.#newConnection();
+    const failed = (cause: unknown): never => {
+      connection.close();
+      throw databaseError(cause, this.name);
+    };
+    const query = <Row>(text: string, values?: readonly unknown[]): Promise<Row[]> =>
+      connection.run<Row>(text.replaceAll("raftwork.", this.#schemaPrefix), values).catch(failed);
+    await connection.open().catch(failed);
+    connection.setSilence(TRANSACTION_IDLE_MS);
+    const idle = `set local idle_in_transaction_session_timeout = ${TRANSACTION_IDLE_MS}`;
+    await connection.run(`begin isolation level ${mode}; ${idle}`, [], true).catch(failed);
+    return { name: this.name, query, close: () => connection.close() };
   }
 
   async #send<Row>(

@@ -8,8 +8,10 @@ import type {
   InboxCounts,
   InboxFilter,
   InboxRow,
+  InboxSnapshot,
 } from "../../api/descriptions/inbox.ts";
-import { DURABLY } from "../database/database.ts";
+import { type Database, DURABLY } from "../database/database.ts";
+import { openInboxSnapshot } from "./inbox-backup.ts";
 import {
   IN_WINDOW,
   type InboxTable,
@@ -39,10 +41,20 @@ const DISCARD = `delete from raftwork.inbox where ${UNTAKEN}
 /** The operator's access to the table of one node. */
 export class InboxTableAdmin implements InboxAdmin {
   readonly #table: InboxTable;
+  readonly #database: Database;
   #counting: Promise<InboxCounts> | null = null;
 
-  constructor(table: InboxTable) {
+  constructor(table: InboxTable, database: Database) {
     this.#table = table;
+    this.#database = database;
+  }
+
+  async isUsed(): Promise<boolean> {
+    return (await this.#table.probe()).isUsed;
+  }
+
+  openSnapshot(): Promise<InboxSnapshot> {
+    return openInboxSnapshot(this.#database, { isNode: true });
   }
 
   counts(): Promise<InboxCounts> {
@@ -106,7 +118,7 @@ export class InboxTableAdmin implements InboxAdmin {
     { ids, throughId = Number.MAX_SAFE_INTEGER }: InboxFilter,
     afterId = 0,
   ): AsyncGenerator<Window> {
-    if (!(await this.#table.probe()).isUsed) return;
+    if (!(await this.isUsed())) return;
     if (ids === undefined) yield* this.#table.windows("all", [afterId, throughId]);
     else yield [afterId, throughId];
   }

@@ -354,7 +354,7 @@ export function asciiJson(value: unknown): string {
 
 /** The table as one node uses it. */
 export class InboxTable {
-  readonly #database: Database;
+  readonly #database: Pick<Database, "query">;
   #last: Promise<unknown> = Promise.resolve();
   /**
    * The numbers of locked rows that the last statements have met. The next ones read that many
@@ -362,7 +362,7 @@ export class InboxTable {
    */
   readonly #lockedRows = { ready: 0, waiting: 0 };
 
-  constructor(database: Database) {
+  constructor(database: Pick<Database, "query">) {
     this.#database = database;
   }
 

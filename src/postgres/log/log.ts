@@ -569,11 +569,15 @@ export class PostgresLog implements ReplicatedLog {
 }
 
 /**
- * Yields the entries after an index, at least to where the table ends at the first read.
+ * Yields the entries after an index, through another.
  * @throws {DatabaseLostCommitsError} for a gap.
  */
-export async function* readEntries(database: Database, after: number): AsyncGenerator<Entry> {
-  for (let [index, end] = [after, Infinity]; index < end;) {
+export async function* readEntries(
+  database: Database,
+  after: number,
+  through: number,
+): AsyncGenerator<Entry> {
+  for (let [index, end] = [after, through]; index < end;) {
     const [first, ...rows] = await readFrom(database, index);
     if (first.idx !== index) {
       const reason = `entry ${index} was trimmed while it was read. Stop the nodes, or try again`;
@@ -581,7 +585,7 @@ export async function* readEntries(database: Database, after: number): AsyncGene
     }
     end = Math.min(end, Number(first.newest));
     let entry: Entry = { ...first, index };
-    for (const row of rows) {
+    for (const row of rows.slice(0, through - index)) {
       entry = entryAfter(entry, row.term, row.bytes);
       if (!row.hash.equals(entry.hash)) {
         const reason = `entry ${entry.index} is missing or changed`;

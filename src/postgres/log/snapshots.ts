@@ -18,7 +18,7 @@ import {
 import type { GroupSnapshot } from "../../replication/storage/group/snapshot.ts";
 import type { StateAt } from "../../runtime/log-option.ts";
 import { BINARY } from "../database/connection.ts";
-import { type Database, DURABLY } from "../database/database.ts";
+import { type Database, DURABLY, type Transaction } from "../database/database.ts";
 import { HASH_BYTES, ORIGIN } from "../database/tables.ts";
 import type { Position } from "./local-state.ts";
 
@@ -143,7 +143,7 @@ export async function trim(database: Database, { term, leads }: Leader): Promise
  * @throws {DatabaseMismatchError} if a node has ever led in this database, or a backup was restored
  * into it.
  */
-export async function expectUnused(database: Database, restoredId?: string): Promise<void> {
+export async function expectUnused(database: Transaction, restoredId?: string): Promise<void> {
   const unused = `select from raftwork.cluster where term = ${ORIGIN} or snapshot = $1`;
   if ((await database.query(unused, [restoredId ?? null])).length > 0) return;
   const reason = "it already has a cluster; restore into a new database or schema";
@@ -151,10 +151,10 @@ export async function expectUnused(database: Database, restoredId?: string): Pro
 }
 
 /**
- * Makes a state the first snapshot of an unused database, in one transaction.
+ * Makes a state the first snapshot of an unused database.
  * @throws {DatabaseMismatchError}
  */
-export async function restoreSnapshot(database: Database, state: StateAt): Promise<void> {
+export async function restoreSnapshot(database: Transaction, state: StateAt): Promise<void> {
   const writer = { term: ORIGIN, leads: () => true, commandLevel: COMMAND_LEVEL };
   const id = await writeParts(database, state, writer);
   await database.query(RESTORE, [id, state.index, state.term, randomBytes(HASH_BYTES)]);
@@ -163,7 +163,7 @@ export async function restoreSnapshot(database: Database, state: StateAt): Promi
 
 /** Returns the id of the new snapshot; null if it was abandoned. */
 async function writeParts(
-  database: Database,
+  database: Pick<Database, "query">,
   { index, term, pages }: StateAt,
   writer: Writer & { readonly commandLevel: number },
 ): Promise<string | null> {

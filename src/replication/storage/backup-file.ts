@@ -9,6 +9,8 @@
  *         names a key
  * ```
  *
+ * The rows of the inbox, if any, come first. They all have the key `INBOX_KEY`.
+ *
  * Invariants: a hash is the SHA-256 of the previous hash and its block, so damage is found without
  * a key, and before the block is decoded. Encryption authenticates the previous hash and the mark
  * of the last block, so blocks cannot be moved or removed either.
@@ -46,9 +48,11 @@ export interface BackupInfo {
   readonly workflows: readonly { name: string; version: number; runs: number }[];
   /** Name of the key that a restore needs; null if the backup is not encrypted. */
   readonly encryptionKey: string | null;
+  /** Number of undelivered rows of the inbox that it includes. Absent if there were none. */
+  readonly includedInboxRows?: number;
   /**
-   * Number of rows in the inbox when the backup began, which it does not include. Absent if there
-   * were none; null if they could not be counted.
+   * Absent unless the backup omits rows of the inbox. It is null for a local backup that could not
+   * read them. A backup of 0.7.0 or earlier includes none, and has their number here.
    */
   readonly inboxRows?: number | null;
 }
@@ -72,6 +76,8 @@ interface Block {
   readonly at: number;
 }
 
+/** The key of each row of the inbox. No state has it. */
+export const INBOX_KEY = "inbox";
 const SIGNATURE = "raftwork backup ";
 const FIRST_LINE = Buffer.from(`${SIGNATURE}1\n`);
 const HEAD_BYTES = 5;
@@ -304,6 +310,11 @@ export function levelOfState(state: StateReader): number {
   return Math.min(COMMAND_LEVEL, levelOfAll(members));
 }
 
+/** True if a row of a backup belongs to the inbox, and not to the state. */
+export function isInboxRow({ key }: StateRow): boolean {
+  return key === INBOX_KEY;
+}
+
 /** Throws unless the fields have their declared types. */
 function checkedHeader({ info, commandLevel, keyCheck }: BackupHeader): BackupHeader {
   return {
@@ -319,6 +330,9 @@ function checkedHeader({ info, commandLevel, keyCheck }: BackupHeader): BackupHe
         runs: uint64(runs, "runs"),
       })),
       encryptionKey: info.encryptionKey === null ? null : text(info.encryptionKey, "encryptionKey"),
+      ...(info.includedInboxRows !== undefined && {
+        includedInboxRows: uint64(info.includedInboxRows, "includedInboxRows"),
+      }),
       ...(info.inboxRows !== undefined && {
         inboxRows: info.inboxRows === null ? null : uint64(info.inboxRows, "inboxRows"),
       }),

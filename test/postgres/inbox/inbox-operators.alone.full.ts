@@ -71,17 +71,13 @@ test("`inbox discard` and `retry` change only the rows that were named or confir
     .toEqual([{ workflow_id: "late", tries: 2 }]);
 });
 
-test("backups warn of the rows, and a release counts them", async () => {
+test("backups and a release count the rows", async () => {
   const { raftwork, schema, logged } = await heldWithRows();
-  const warned = {
-    code: 0,
-    stderr: "Warning: the backup omits 2 undelivered rows of the inbox.\n",
-  };
-  expect(await raftwork(`backup ${newFile()} --json`)).toMatchObject(warned);
-  expect(await backupOffline(schema)).toMatchObject({
-    ...warned,
-    stdout: expect.not.stringContaining("Nothing was left out"),
-  });
+  for (const ended of [await raftwork(`backup ${newFile()}`), await backupOffline(schema)])
+    expect(ended).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining("has 2 undelivered rows"),
+    });
   expect(await raftwork("cluster release")).toMatchObject({
     stdout: "cluster released; waiting rows of the inbox: 2\n",
     stderr: expect.stringContaining("The release delivers 2 waiting rows of the inbox"),
@@ -89,7 +85,7 @@ test("backups warn of the rows, and a release counts them", async () => {
   expect(logged("the release delivers")).toMatchObject([{ inboxRows: 2 }]);
 });
 
-test("a locked table stops no scrape, backup or release", async () => {
+test("a locked table fails a backup, and stops no scrape or release", async () => {
   const { raftwork, schema, metrics, get } = await heldWithRows();
   const locker = new Client(server.url());
   await locker.connect();
@@ -98,7 +94,7 @@ test("a locked table stops no scrape, backup or release", async () => {
   // The scrape ends before the count has failed.
   expect(await metrics()).toContain("\nraftwork_inbox_unreadable 0");
   for (const ended of await Promise.all([raftwork(`backup ${newFile()}`), backupOffline(schema)]))
-    expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining("not be counted") });
+    expect(ended).toMatchObject({ stdout: "", stderr: expect.stringContaining("lock timeout") });
   expect((await get("/inbox")).status).toBe(503);
   expect((await raftwork("cluster release")).stdout).toContain("rows of the inbox: unknown");
   await expect.poll(metrics).toContain("\nraftwork_inbox_unreadable 1");
@@ -109,21 +105,25 @@ test("a locked table stops no scrape, backup or release", async () => {
 test("a table that is denied, or a database that is down, is reported as unreadable", async () => {
   await using own = await PostgresServer.start({ fsync: "off" });
   await query(own.url(), "create user app; grant create on database postgres to app");
-  const { insert, sql, metrics, get, runtime } = await servedInbox(
+  const { insert, sql, metrics, get, runtime, raftwork } = await servedInbox(
     own.url().replace("test@", "app@"),
   );
   await insert({ a: REFUSED });
   await sql("revoke select on inbox from app");
   await expect.poll(metrics).toContain("\nraftwork_inbox_unreadable 1");
-  expect(await runtime.backup(newFile())).toMatchObject({ inboxRows: null });
+  await expect(runtime.backup(newFile())).rejects.toMatchObject({
+    code: "ERR_DATABASE_ACCESS_DENIED",
+  });
   expect((await get("/inbox")).body.code).toBe("ERR_DATABASE_ACCESS_DENIED");
   await sql("grant select on inbox to app");
   await expect.poll(metrics).toContain("\nraftwork_inbox_unreadable 0");
   await own.kill();
   await expect.poll(() => get("/cluster")).toMatchObject({ status: 200, body: { inbox: null } });
   expect(await metrics()).toContain("\nraftwork_raft_term");
-  expect(await runtime.backup(newFile(), { consistency: "local" })).toMatchObject({
-    inboxRows: null,
+  expect(await raftwork(`backup ${newFile()} --consistency local --json`)).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining('"inboxRows":null'),
+    stderr: expect.stringContaining("incomplete"),
   });
 });
 

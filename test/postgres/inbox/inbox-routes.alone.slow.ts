@@ -42,13 +42,12 @@ test("rows are listed, retried and discarded, as far as the caller's role allows
 });
 
 test("the metrics and a backup count the rows", async () => {
-  const { runtime, insert, metrics, logged } = await servedInbox(server.url());
-  expect(await runtime.backup(newFile())).not.toHaveProperty("inboxRows");
+  const { runtime, insert, metrics } = await servedInbox(server.url());
+  expect(await runtime.backup(newFile())).not.toHaveProperty("includedInboxRows");
   await insert({ a: REFUSED, b: WAITING, c: REFUSED });
   await expect.poll(metrics).toContain('raftwork_inbox_rows{status="refused"} 2\n');
   expect(await metrics()).toMatch(/raftwork_inbox_oldest_age_seconds\{status="waiting"\} 3\d{3}\b/);
-  expect(await runtime.backup(newFile())).toMatchObject({ inboxRows: 3 });
-  expect(logged("the backup omits")).toMatchObject([{ inboxRows: 3 }]);
+  expect(await runtime.backup(newFile())).toMatchObject({ includedInboxRows: 3 });
 });
 
 test("the embedded log says that it has no inbox", async () => {

@@ -1,10 +1,7 @@
 // Goal: the inbox keeps its promises beside the application, its operators and its tools, and does
 // not stand in their way. Method: one thing that they do in each test, with runtimes in this
 // process on a real server.
-import { execFile } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { types } from "pg";
 import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
@@ -17,13 +14,13 @@ import { PollPace } from "../../../src/postgres/inbox/inbox-pace.ts";
 import { InboxTable } from "../../../src/postgres/inbox/inbox-table.ts";
 import { postgresLog } from "../../../src/postgres/index.ts";
 import { migrationSql } from "../../../src/postgres/migration.ts";
+import { backupOffline } from "../../../src/runtime/backup.ts";
 import { temporaryDirectory } from "../../support/processes/directories.ts";
-import { PostgresServer, postgresProgram, query } from "../../support/processes/postgres.ts";
+import { PostgresServer, query } from "../../support/processes/postgres.ts";
 import { recordingLogger } from "../../support/recording-logger.ts";
 import { range } from "../../support/suite.ts";
 import { EVENTUALLY } from "../../support/waiting.ts";
 import { expectWarning } from "../../support/warnings.ts";
-import { root } from "../../system/examples/programs.ts";
 import { collect, deploymentAt, echo } from "./inbox-deployment.ts";
 
 const server = await PostgresServer.start({ fsync: "off" });
@@ -467,7 +464,7 @@ test("while the archive is locked, calls end in time and name it", async () => {
   expect(await run.describe()).toMatchObject({ status: "failed", runNumber: 1 });
 });
 
-test("the reference's statements move rows to a restored cluster, with the times that decide against a timeout", async () => {
+test("a backup moves rows to a restored cluster, with the times that decide against a timeout", async () => {
   const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) => {
     return (await ctx.waitForSignal("item", { timeout: "1h" })) ?? "unpaid";
   });
@@ -479,19 +476,13 @@ test("the reference's statements move rows to a restored cluster, with the times
   await expect
     .poll(async () => (await old.getRun("a").describe()).pendingOperations, EVENTUALLY)
     .toHaveLength(1);
-  await old.backup(file);
   await old.close();
   const insert =
     "insert into raftwork.inbox (workflow_id, body, status, created_at) values ('a', $1, $2, now() - interval '2 s')";
   await query(from, insert, [{ signal: item("refused") }, "refused"]);
   await query(from, insert, [{ signal: item('paid, "in time"\n\\') }, "ready"]);
+  await backupOffline(file, { log: postgresLog({ url: from }) }, new AbortController().signal);
   await WorkflowRuntime.restore(file, { log: postgresLog({ url: to }) });
-
-  const page = readFileSync(join(root, "docs/reference/inbox.md"), "utf8");
-  writeFileSync(join(directory, "move.sh"), /## After a restore.*?```sh\n(.*?)```/s.exec(page)[1]);
-  const path = `${join(postgresProgram("psql"), "..")}:${process.env["PATH"]}`;
-  const env = { PATH: path, OLD_URL: from, NEW_URL: to };
-  await promisify(execFile)("sh", ["-e", "move.sh"], { cwd: directory, env });
   const rows = "select workflow_id, body, created_at from raftwork.inbox where status = 'ready'";
   expect(await query(to, rows)).toEqual(await query(from, rows));
 

@@ -124,7 +124,11 @@ async function printed(dataDir: string, json: boolean): Promise<string> {
   vi.stubEnv("RAFTWORK_FULL", "");
   using write = vi.spyOn(process.stdout, "write").mockReturnValue(true);
   using _ = vi.spyOn(process, "once").mockReturnValue(process);
-  await backup(newFile(), { file: undefined, flags: { dataDir } }, { offline: true, json });
+  const made = backup(newFile(), { file: undefined, flags: { dataDir } }, { offline: true, json });
+  await expect(made).rejects.toMatchObject({
+    exitCode: 1,
+    message: expect.stringMatching(/incomplete/),
+  });
   return write.mock.calls.map(([text]) => String(text)).join("");
 }
 
