@@ -10,6 +10,7 @@
  * so that nothing can be hidden.
  */
 import { type ChildProcess, fork } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { appendFile, mkdtemp, readFile, rm } from "node:fs/promises";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -43,6 +44,7 @@ type Report =
   | { readonly type: "done"; readonly result: string };
 
 const { NODE_ID: nodeId, NODES: nodes = "[]", DATA: data = "" } = process.env;
+const { SECRET: secret = randomBytes(32).toString("hex") } = process.env;
 
 // ------------------------------------------------------------------ one node
 
@@ -55,7 +57,8 @@ async function node(
     nodeId: id,
     dataDir: join(data, id),
     listen: { port: Number(address.split(":")[1]) },
-    cluster: { initialNodes },
+    // Nodes on loopback need no secret, but nodes on several machines do.
+    cluster: { initialNodes, secret },
   });
   const journey = runtime.registerWorkflow("journey", 1, async (ctx, legs: string[]) => {
     for (const leg of legs) {
@@ -144,6 +147,7 @@ class World {
       env: {
         ...process.env,
         NODE_ID: id,
+        SECRET: secret,
         NODES: JSON.stringify(this.#nodes),
         DATA: this.#directory,
       },

@@ -13,7 +13,7 @@ import type { Transport } from "../replication/transport/base/transport.ts";
 import type { Logger } from "../util/base/logger.ts";
 import type { Scheduler } from "../util/system/scheduler.ts";
 import type { Catalog, ClusterGroup } from "./cluster-group.ts";
-import type { MembershipPolicy } from "./cluster-node.ts";
+import type { ClusterOptions, MembershipPolicy } from "./cluster-node.ts";
 import type { AddressBook } from "./links/gossip.ts";
 import {
   decodeGroupCall,
@@ -50,9 +50,7 @@ interface RequestHandlersOptions {
   readonly book: AddressBook;
   readonly links: LinkWatch;
   readonly reports: PeerReports;
-  readonly policy: MembershipPolicy;
-  /** Node ids in this node's `initialNodes`. */
-  readonly listed: readonly string[];
+  readonly cluster: ClusterOptions;
   readonly logger: Logger;
   readonly scheduler: Scheduler;
   readonly catalog: Catalog;
@@ -139,12 +137,17 @@ export class RequestHandlers {
   }
 
   async #join(request: JoinRequest, group: ClusterGroup): Promise<Uint8Array> {
-    const { policy, listed, logger, book, self, leaderAddress, duplicateIdCheck } = this.#options;
+    const { cluster, logger, book, self, leaderAddress, duplicateIdCheck } = this.#options;
     const { clusterId } = this.#identity();
+    if (cluster.staysAlone === true) {
+      const reason = whyAlone({ nodeId: self.nodeId, cluster }, [request.address]);
+      logger.warn({ nodeId: request.nodeId, reason }, "refused a join request");
+      return encodeJoinAnswer(refused(reason));
+    }
     const answer = await handleJoin(request, {
       group,
-      policy,
-      listed,
+      policy: cluster.policy,
+      listed: cluster.initialNodes.map(({ nodeId }) => nodeId),
       clusterId,
       leaderAddress: leaderAddress(),
       known: () => [...book.all(), self],
@@ -255,6 +258,18 @@ export function tooOldRefusal(node: {
   const { nodeId, commandLevel, members } = node;
   if (members.length === 0 || levelOfAll(members) <= commandLevel) return null;
   return new JoinRefusedError({ nodeId, reason: tooOld(commandLevel, members) });
+}
+
+/** Returns why a node with `staysAlone` cannot share a cluster with those at these addresses. */
+export function whyAlone(
+  { nodeId, cluster }: { readonly nodeId: string; readonly cluster: ClusterOptions },
+  addresses: readonly string[],
+): string {
+  const edit =
+    cluster.bootstrapExpect === undefined
+      ? `with cluster.join: ${JSON.stringify(addresses)}`
+      : "without cluster.bootstrapExpect";
+  return `node ${JSON.stringify(nodeId)} would start a second cluster if it lost its data; restart it ${edit}`;
 }
 
 /** Returns the reason for refusing a node of this command level. */

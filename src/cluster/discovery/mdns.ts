@@ -14,7 +14,7 @@ import { createHash } from "node:crypto";
 import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 import type { MulticastDNS, Options, QueryPacket, ResponsePacket } from "multicast-dns";
-import { parseAddress } from "../../replication/transport/base/address.ts";
+import { isLoopback, parseAddress } from "../../replication/transport/base/address.ts";
 import type { Logger } from "../../util/base/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/system/scheduler.ts";
 import { type Candidate, CandidateList, type DiscoveringNode, type Discovery } from "./source.ts";
@@ -330,6 +330,8 @@ export class MdnsDiscovery implements Discovery {
       const text = textOf(data);
       const [nodeId, address] = [text.get("node") ?? "", text.get("address") ?? ""];
       if (text.get("cluster") !== cluster || nodeId === "" || !isAddress(address)) continue;
+      // A node on loopback needs no secret, so it must not join the cluster of another machine.
+      if (isLocal(this.#self.address) && !isLocal(address)) continue;
       if (ttl === 0) {
         // The goodbye for an old address may arrive after the announcement of the new one.
         if (this.#found.get(nodeId)?.address === address) this.#found.delete(nodeId);
@@ -353,6 +355,10 @@ export class MdnsDiscovery implements Discovery {
   #publish(): void {
     this.#list.set([...this.#found.values()].map(({ nodeId, address }) => ({ nodeId, address })));
   }
+}
+
+function isLocal(address: string): boolean {
+  return isLoopback(parseAddress(address, "address").host);
 }
 
 async function loadLibrary(): Promise<OpenSocket> {

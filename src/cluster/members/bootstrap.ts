@@ -6,7 +6,7 @@
  * which other nodes are admitted.
  *
  * A wiped node returns as a new replica, unless it lists only itself: it then has no node to ask,
- * and forms a new cluster.
+ * and forms a new cluster. Such a node therefore admits no members.
  *
  * Invariants: a cluster is bootstrapped from a list only when every listed node was seen empty, so
  * a wiped node never starts a second cluster beside a live node that it lists. A node's identity

@@ -29,7 +29,7 @@ export async function openTransport({
   if (cluster === null) return undefined;
   const { ClusterNode } = await import("../../cluster/cluster-node.ts");
   const { frameBytesMax } = checkLimits(limits);
-  const { tls, compression, openWire } = cluster;
+  const { tls, secret, compression, openWire } = cluster;
   if (openWire !== undefined) {
     const { openWireTransport } = await import(
       "../../replication/transport/peers/node-transport.ts"
@@ -46,6 +46,7 @@ export async function openTransport({
     nodeId,
     logger,
     tls,
+    secret,
     compression,
     abortSignal,
     settings: { frameBytesMax },

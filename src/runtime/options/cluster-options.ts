@@ -24,7 +24,8 @@ import { type Duration, parseDuration } from "../../util/text/duration.ts";
 export interface NodeListenOptions {
   /**
    * Host name or IP address of an interface (IPv6 without brackets), or "0.0.0.0" or "::" for all
-   * interfaces, as in a container. The default is reachable only from this machine.
+   * interfaces, as in a container. The default is reachable only from this machine. Any other
+   * requires `cluster.secret` or `cluster.tls`.
    * @defaultValue "127.0.0.1"
    */
   host?: string | undefined;
@@ -51,7 +52,8 @@ export interface NodeClusterOptions {
   initialNodes?: ReadonlyArray<{ nodeId: string; address?: string | undefined }> | undefined;
   /**
    * Addresses of nodes whose cluster this node joins; at least one, unless `initialNodes` is set.
-   * The node waits until one of them responds, and never bootstraps a cluster.
+   * The node waits until one of them responds, and never bootstraps a cluster. A node that has
+   * bootstrapped one by itself needs this option too before others can join it.
    */
   join?: readonly string[] | undefined;
   /**
@@ -64,6 +66,7 @@ export interface NodeClusterOptions {
   /**
    * Number of nodes that start together and bootstrap the cluster once they have found each other.
    * Set the same number on all of them. If it is half of the nodes or fewer, two clusters can form.
+   * With 1, no other node can join until the option is removed.
    * @defaultValue none: the node joins an existing cluster
    */
   bootstrapExpect?: number | undefined;
@@ -87,8 +90,19 @@ export interface NodeClusterOptions {
    * @defaultValue "5m"
    */
   replaceVoterAfter?: Duration | undefined;
-  /** Files for TLS between the nodes; mutual TLS by default. @defaultValue plain text */
-  tls?: TlsOptions | undefined;
+  /**
+   * A random text of at least 32 characters, the same on every node, such as `openssl rand -hex 32`
+   * prints. Only nodes that have it can connect, and their traffic is encrypted. A node that other
+   * machines can reach requires this or `tls`. Bun and Deno support only `tls`.
+   * @defaultValue none
+   */
+  secret?: string | undefined;
+  /**
+   * Files for mutual TLS between the nodes, instead of `secret`. With "none", traffic is plain text
+   * and any process that reaches the port can join, so the network must keep others out.
+   * @defaultValue none
+   */
+  tls?: TlsOptions | "none" | undefined;
   /**
    * Compression of what this node sends to other nodes. Nodes need not agree on it.
    * @defaultValue "none"
@@ -109,10 +123,15 @@ export type OpenWire = (node: { readonly nodeId: string }) => Wire | Promise<Wir
 export interface CheckedCluster {
   readonly options: ClusterOptions;
   readonly tls: TlsOptions | undefined;
+  readonly secret: string | undefined;
   readonly compression: Compression;
   /** Undefined for gRPC. */
   readonly openWire: OpenWire | undefined;
 }
+
+/** A recorded handshake lets its holder test guesses of the secret offline. */
+const SECRET_CHARACTERS_MIN = 32;
+const RANDOM_TEXT = `a random text of at least ${SECRET_CHARACTERS_MIN} characters, such as \`openssl rand -hex 32\` prints`;
 
 /**
  * Validates `listen` and `cluster`; returns null for a standalone node.
@@ -142,28 +161,65 @@ export function checkCluster(options: {
   const { advertise } = listen;
   if (advertise !== undefined) checkAddress("listen.advertise", advertise);
   const members = checkMembers(nodeId, options.cluster);
-  const tls = options.cluster?.tls;
+  const tls = options.cluster?.tls === "none" ? undefined : options.cluster?.tls;
   if (tls !== undefined) checkTlsOptions(tls);
   const openWire = checkOpenWire(options.cluster);
   const own = members.initialNodes.find((node) => node.nodeId === nodeId)?.address;
   const isNamed = tls !== undefined && tls.serverName === undefined;
   const advertised = advertise ?? advertisedAddress({ host, port: Number(port) }, { own, isNamed });
   const followsInterface = advertise === undefined && (own ?? "") === "" && isUnspecified(host);
+  const secret = checkSecret(options.cluster);
+  if (openWire === undefined) checkProtected(options.cluster, { host, advertised });
+  const founders = members.bootstrapExpect ?? members.initialNodes.length;
+  const staysAlone = founders === 1 && members.join.length === 0 && !isTemporary(port);
   return {
     options: {
       ...members,
       ...checkVoters(options.cluster),
       listen: { host, port: Number(port) },
       advertise: advertised,
-      ...(options.cluster?.discovery !== undefined || isTemporary(port)
-        ? { needsNoJoin: true }
-        : {}),
+      ...(staysAlone ? { staysAlone } : {}),
       ...(followsInterface ? { followsInterface } : {}),
     },
     tls,
+    secret,
     compression: oneOf("cluster.compression", options.cluster?.compression, ["none", "gzip"]),
     openWire,
   };
+}
+
+/** Returns the secret without the line break that files often end with. No error shows it. */
+function checkSecret({ secret, tls, transport }: NodeClusterOptions = {}): string | undefined {
+  if (secret === undefined) return undefined;
+  const refuseSecret = (expected: string, found: string): never => {
+    throw new InvalidArgumentError({ field: "cluster.secret", expected, found });
+  };
+  if (tls !== undefined || transport !== undefined) {
+    refuseSecret(`omitted when cluster.${tls === undefined ? "transport" : "tls"} is set`, "both");
+  }
+  // Both accept the options of a pre-shared key, and then never connect.
+  if ("bun" in process.versions || "deno" in process.versions) {
+    refuseSecret("omitted in Bun and Deno, which need certificates in cluster.tls", "a secret");
+  }
+  if (typeof secret !== "string") refuseSecret(RANDOM_TEXT, `a value of type ${typeof secret}`);
+  const text = secret.trim();
+  if (text.length < SECRET_CHARACTERS_MIN) refuseSecret(RANDOM_TEXT, `${text.length} characters`);
+  return text;
+}
+
+/** Refuses a node that other machines can reach, directly or through a proxy, if any may join. */
+function checkProtected(
+  cluster: NodeClusterOptions | undefined,
+  { host, advertised }: { readonly host: string; readonly advertised: string | undefined },
+): void {
+  if (cluster?.secret !== undefined || cluster?.tls !== undefined) return;
+  const hosts =
+    advertised === undefined ? [host] : [host, parseAddress(advertised, "address").host];
+  const outer = hosts.find((one) => !isLoopback(one));
+  if (outer === undefined) return;
+  const field = "cluster.secret";
+  const message = `${field} is required, because other machines can reach this node at ${JSON.stringify(outer)}, and could join and read all data. Set it, or RAFTWORK_CLUSTER_SECRET for \`raftwork start\`, on every node to ${RANDOM_TEXT}. Or use certificates in cluster.tls, or cluster.tls: "none" if the network keeps others out`;
+  throw new InvalidArgumentError({ field, message });
 }
 
 function checkVoters(
@@ -238,6 +294,7 @@ function checkMembers(
       "policy",
       "votersMax",
       "replaceVoterAfter",
+      "secret",
       "tls",
       "compression",
       "transport",
@@ -265,7 +322,7 @@ function checkMembers(
   if (checked.join?.length === 0 && initialNodes.length === 0) {
     refuse("cluster.join", "at least one address, or omitted", checked.join);
   }
-  // A node that listens but knows no others is a cluster of one, which others may join.
+  // A node that listens but knows no others is a cluster of one.
   const alone = join.length === 0 && initialNodes.length === 0 && !hasDiscovery;
   const nodes = alone ? [{ nodeId, address: "" }] : initialNodes;
   const expected = bootstrapExpect === undefined ? {} : { bootstrapExpect };

@@ -88,6 +88,14 @@ function records(): Answer[] {
   return sentOf("response").flatMap((one) => one.packet.answers ?? []);
 }
 
+test("a node on loopback, which has no secret, does not find the nodes of other machines", async () => {
+  const local = start("amber", "127.0.0.1:7400");
+  start("birch", "localhost:7401");
+  start("stranger", "10.0.0.9:7400");
+  await advance(2000);
+  expect(local.addresses().toSorted()).toEqual(["127.0.0.1:7400", "localhost:7401"]);
+});
+
 test("the pause between queries doubles from a second to an hour", async () => {
   start("amber", "10.0.0.1:7400");
   await advance(0);

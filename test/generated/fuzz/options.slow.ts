@@ -65,6 +65,7 @@ const KNOWN: Readonly<Record<keyof RuntimeOptions, fc.Arbitrary<unknown>>> = {
     initialNodes: list(node),
     join: list(address),
     policy: fc.constantFrom("open", "restricted", "strict"),
+    secret: fc.constant("0123456789abcdef0123456789abcdef"),
     tls: oddOptions({
       ca: file,
       cert: file,

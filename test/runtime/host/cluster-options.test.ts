@@ -1,6 +1,6 @@
 // The options that a cluster node requires, and the errors for invalid ones.
 import { networkInterfaces } from "node:os";
-import { describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test, vi } from "vitest";
 import { InvalidArgumentError } from "../../../src/errors/index.ts";
 import {
   checkCluster,
@@ -13,24 +13,80 @@ const initialNodes = [
   { nodeId: "b", address: "[fe80::1]:7400" },
 ];
 
+const secret = "0123456789abcdef0123456789abcdef";
+
+afterEach(() => {
+  vi.unstubAllEnvs();
+  vi.unstubAllGlobals();
+});
+
+describe("a node that other machines can reach", () => {
+  const reachable = [
+    { name: "an interface", listen: { ...listen, host: "10.0.0.1" } },
+    { name: "a name", listen: { ...listen, host: "amber" } },
+    { name: "all interfaces", listen: { ...listen, host: "::", advertise: "127.0.0.1:7400" } },
+    { name: "a proxy", listen: { ...listen, advertise: "proxy.test:7401" } },
+    { name: "its entry in the list", listen, cluster: { initialNodes } },
+  ];
+
+  test.each(reachable)("at $name needs a secret, certificates or an explicit none", (node) => {
+    const open = (more: NodeClusterOptions) =>
+      checkCluster({ nodeId: "a", listen: node.listen, cluster: { ...node.cluster, ...more } });
+    expect(() => open({})).toThrow(/^cluster.secret is required.*openssl rand.*tls: "none"/);
+    const tls = { ca: "ca", cert: "cert", key: "key" };
+    expect(open({ secret })).toMatchObject({ secret, tls: undefined });
+    expect(open({ tls })).toMatchObject({ secret: undefined, tls });
+    expect(open({ tls: "none" })).toMatchObject({ secret: undefined, tls: undefined });
+    expect(open({ transport: () => Promise.reject(new Error("unused")) })).not.toBeNull();
+  });
+
+  test.each(["127.0.0.2", "localhost", "LOCALHOST", "::1"])("is not one on %s", (host) => {
+    expect(checkCluster({ nodeId: "a", listen: { ...listen, host } })?.secret).toBeUndefined();
+  });
+
+  test.each([
+    { cluster: { secret: "" }, found: "0 characters" },
+    { cluster: { secret: `${secret.slice(1)}\n` }, found: "31 characters" },
+    { cluster: { secret: Buffer.from(secret) }, found: "type object" },
+    { cluster: { secret: null }, found: "type object" },
+    { cluster: { secret, tls: "none" }, found: "when cluster.tls is set" },
+    { cluster: { secret, transport: () => {} }, found: "when cluster.transport is set" },
+  ])("is refused without showing its secret: $found", ({ cluster, found }) => {
+    const open = () => checkCluster({ nodeId: "a", listen, cluster: cluster as never });
+    expect(open).toThrow(found);
+    expect(open).not.toThrow(secret.slice(4, 12));
+  });
+
+  test.each(["bun", "deno"])("is told to use certificates in %s", (engine) => {
+    vi.stubGlobal("process", { ...process, versions: { [engine]: "1" } });
+    const open = () => checkCluster({ nodeId: "a", listen, cluster: { secret } });
+    expect(open).toThrow("certificates in cluster.tls");
+  });
+});
+
 describe("cluster options", () => {
   test("are absent for a standalone node", () => {
     expect(checkCluster({})).toBeNull();
     expect(checkCluster({ nodeId: "a" })).toBeNull();
   });
 
-  test("a node that listens and lists no peers is a cluster of one, which others may join", () => {
+  test("a node that listens and lists no peers is a cluster of one, which needs join to grow", () => {
     expect(checkCluster({ nodeId: "a", listen })?.options).toEqual({
       listen: { host: "127.0.0.1", port: 7400 },
       advertise: undefined,
       initialNodes: [{ nodeId: "a", address: "" }],
       join: [],
       policy: "open",
+      staysAlone: true,
     });
+    const onAnyPort = () => checkCluster({ nodeId: "a", listen: { port: 0 } })?.options.staysAlone;
+    expect(onAnyPort()).toBeUndefined();
+    vi.stubEnv("NODE_ENV", "production");
+    expect(onAnyPort()).toBe(true);
   });
 
   test("list the initial nodes, or addresses to join", () => {
-    const cluster: NodeClusterOptions = { initialNodes, policy: "restricted" };
+    const cluster: NodeClusterOptions = { initialNodes, policy: "restricted", secret };
     const formed = checkCluster({ nodeId: "a", listen: { ...listen, host: "::" }, cluster });
     expect(formed?.options).toMatchObject({
       initialNodes,
@@ -39,7 +95,11 @@ describe("cluster options", () => {
     });
     const joined = checkCluster({ nodeId: "c", listen, cluster: { join: ["10.0.0.1:7400"] } });
     expect(joined?.options).toMatchObject({ initialNodes: [], join: ["10.0.0.1:7400"] });
-    const listed = checkCluster({ nodeId: "a", listen, cluster: { initialNodes, join: [] } });
+    const listed = checkCluster({
+      nodeId: "a",
+      listen,
+      cluster: { initialNodes, join: [], secret },
+    });
     expect(listed?.options).toMatchObject({ initialNodes, join: [] });
   });
 
@@ -56,7 +116,7 @@ describe("cluster options", () => {
     { host: "10.0.0.9", told: undefined },
   ])("a node that listens on $host advertises $told", ({ host, told }) => {
     const listening = { ...listen, host };
-    const cluster = { initialNodes };
+    const cluster = { initialNodes, secret };
     expect(checkCluster({ nodeId: "a", listen: listening, cluster })?.options.advertise).toBe(told);
     const advertising = { ...listening, advertise: "a.test:1" };
     expect(checkCluster({ nodeId: "a", listen: advertising, cluster })?.options.advertise).toBe(
@@ -86,7 +146,8 @@ describe("cluster options", () => {
   test("a node that listens on all interfaces advertises the machine's address if there is only one", () => {
     const addresses = Object.values(networkInterfaces()).flatMap((all) => all ?? []);
     const outer = addresses.filter(({ family, internal }) => family === "IPv4" && !internal);
-    const open = () => checkCluster({ nodeId: "a", listen: { port: 7400, host: "0.0.0.0" } });
+    const open = () =>
+      checkCluster({ nodeId: "a", listen: { port: 7400, host: "0.0.0.0" }, cluster: { secret } });
     if (outer.length === 1) expect(open()?.options.advertise).toBe(`${outer[0]?.address}:7400`);
     else expect(open).toThrow("listen.advertise");
   });

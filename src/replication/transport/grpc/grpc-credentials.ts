@@ -1,6 +1,6 @@
 /**
- * Credentials for gRPC clients and servers: plaintext, or TLS from files that are reloaded when
- * they change.
+ * Credentials for gRPC clients and servers: plaintext, a shared secret, or TLS from files that are
+ * reloaded when they change.
  */
 import { isIP } from "node:net";
 import { checkServerIdentity, createSecureContext, type SecureContextOptions } from "node:tls";
@@ -10,6 +10,7 @@ import type { Logger } from "../../../util/base/logger.ts";
 import type { Scheduler, TimerHandle } from "../../../util/system/scheduler.ts";
 import { parseAddress } from "../base/address.ts";
 import { type CertificateExpiry, ExpiryWatch } from "./certificate-expiry.ts";
+import { SecretChannelCredentials, SecretServerCredentials } from "./secret-credentials.ts";
 import {
   certifiedIdOf,
   checkTlsOptions,
@@ -29,15 +30,17 @@ const IP_SERVER_NAME = "node.raftwork.invalid";
 /** Credentials and options for a channel. */
 interface ChannelParts {
   readonly credentials: ChannelCredentials;
-  readonly options: ChannelOptions;
+  readonly options?: ChannelOptions | undefined;
   /** See DialledConnection.certifiedId. */
   readonly certifiedId?: Promise<string> | undefined;
 }
 
 export interface GrpcCredentialsOptions {
   readonly nodeId: string;
-  /** TLS options; null for plaintext. */
+  /** Certificates; null for `secret` or plaintext. */
   readonly tls: TlsOptions | null;
+  /** The secret that all nodes share. @defaultValue none */
+  readonly secret?: string | undefined;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
   /** Called with the certificates in use, whenever the files are loaded. */
@@ -70,7 +73,8 @@ export class GrpcCredentials {
 
   /** Returns the server credentials. They are updated when the files are reloaded. */
   server(): ServerCredentials {
-    const { tls } = this.#options;
+    const { tls, secret } = this.#options;
+    if (secret !== undefined) return new SecretServerCredentials(secret);
     if (tls === null) return ServerCredentials.createInsecure();
     invariant(this.#material !== null, "TLS is enabled but no files are loaded");
     this.#server = new ReloadableCredentials(this.#material.context, tls.mutual ?? true);
@@ -79,8 +83,9 @@ export class GrpcCredentials {
 
   /** Returns the credentials for one connection, from the most recently loaded files. */
   channel(address: string): ChannelParts {
-    const { tls } = this.#options;
-    if (tls === null) return { credentials: ChannelCredentials.createInsecure(), options: {} };
+    const { tls, secret } = this.#options;
+    if (secret !== undefined) return { credentials: new SecretChannelCredentials(secret) };
+    if (tls === null) return { credentials: ChannelCredentials.createInsecure() };
     invariant(this.#material !== null, "TLS is enabled but no files are loaded");
     const { host } = parseAddress(address, "address");
     const { serverName } = tls;

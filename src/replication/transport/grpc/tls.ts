@@ -23,7 +23,11 @@ export interface TlsOptions {
   readonly cert: string;
   /** Path of a PEM file with this node's private key, without a passphrase. */
   readonly key: string;
-  /** Whether connecting nodes must also present a certificate (mutual TLS). @defaultValue true */
+  /**
+   * Whether connecting nodes must also present a certificate (mutual TLS). If not, any process that
+   * reaches the port can join.
+   * @defaultValue true
+   */
   readonly mutual?: boolean | undefined;
   /** Name expected in the certificates of all nodes. @defaultValue the host of each address */
   readonly serverName?: string | undefined;
@@ -88,7 +92,7 @@ export function checkTlsOptions(options: TlsOptions): void {
   if (typeof object !== "object" || object === null) {
     throw new InvalidArgumentError({
       field: "tls",
-      expected: "an object with ca, cert and key",
+      expected: 'an object with ca, cert and key, or "none"',
       found: formatValue(object),
     });
   }

@@ -144,7 +144,7 @@ describe("TLS between nodes", () => {
   });
 
   test.each([
-    { what: "plain text to TLS", caller: undefined, answerer: tlsOf("b"), reason: "uses TLS" },
+    { what: "plain text to TLS", caller: undefined, answerer: tlsOf("b"), reason: "only one side" },
     { what: "TLS to plain text", caller: tlsOf("a"), answerer: undefined, reason: "wrong version" },
     {
       what: "a stranger's certificate",

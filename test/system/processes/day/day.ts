@@ -143,7 +143,12 @@ export class Day implements AsyncDisposable {
 
   /** The web process starts first, so it leads. */
   async #open(): Promise<void> {
-    await this.#add("web", 1);
+    const first = await this.#add("web", 1);
+    if (!this.#url) {
+      // It admits no member until it has `join` itself.
+      await this.#stop(first, false);
+      await this.#add("web", 1, first.settings);
+    }
     await Promise.all([this.#add("worker", 1), this.#add("worker", 1)]);
     await this.#until(() => this.#lines("message").length > 0);
     await this.#web.call("serve");
@@ -201,6 +206,7 @@ export class Day implements AsyncDisposable {
     const peers = [...this.#containers].map(({ settings }) => `127.0.0.1:${settings.port}`);
     const nodeId = previous?.nodeId ?? `${role}${(this.#count += 1)}`;
     const port = previous?.port ?? (await reservePort());
+    if (previous !== undefined) peers.push(`127.0.0.1:${port}`);
     const embedded = {
       dataDir: join(this.#directory, nodeId),
       listen: { host: "127.0.0.1", port },

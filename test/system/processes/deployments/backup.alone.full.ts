@@ -67,7 +67,10 @@ async function openNodes(): Promise<StartedNodes> {
   return nodes;
 }
 
-/** Starts a cluster whose other nodes join the first. Returns their HTTP ports by node id. */
+/**
+ * Starts a cluster, whose nodes join each other if the first has been restored. Returns their HTTP
+ * ports by node id.
+ */
 async function startCluster(
   nodes: StartedNodes,
   nodeIds: readonly string[],
@@ -75,6 +78,10 @@ async function startCluster(
 ): Promise<Map<string, number>> {
   const ports = await reservePorts(2 * nodeIds.length);
   const http = new Map(nodeIds.map((nodeId, at) => [nodeId, ports[nodeIds.length + at] ?? 0]));
+  const addresses = nodeIds.map((_, at) => `127.0.0.1:${ports[at]}`);
+  const members = existsSync(join(root, nodeIds[0] ?? ""))
+    ? { RAFTWORK_CLUSTER_JOIN: addresses.join() }
+    : { RAFTWORK_CLUSTER_INITIAL_NODES: nodeIds.map((id, at) => `${id}=${addresses[at]}`).join() };
   const started = nodeIds.map((nodeId, at) => {
     const own = {
       MEMBERS: `${nodeIds.length}`,
@@ -82,7 +89,7 @@ async function startCluster(
       RAFTWORK_LISTEN_HOST: "127.0.0.1",
       RAFTWORK_SERVER_PORT: `${http.get(nodeId)}`,
       RAFTWORK_LOG_LEVEL: "silent",
-      RAFTWORK_CLUSTER_JOIN: at === 0 ? "" : `127.0.0.1:${ports[0]}`,
+      ...members,
     };
     return nodes.start(nodeId, ports[at] ?? 0, { ...own, ...environment }, { ...built, module });
   });

@@ -20,7 +20,7 @@ const runtime = await WorkflowRuntime.open({
   dataDir,
   workflows: [greets],
   listen: { host: "0.0.0.0", port: 7400 },
-  cluster: { initialNodes },
+  cluster: { initialNodes, secret: "0123456789abcdef0123456789abcdef" },
 });
 
 function members() {

@@ -44,6 +44,7 @@ test("avahi-browse lists a node, and a machine with the node's name keeps that n
       RAFTWORK_DATA_DIR: join(directory, "amber"),
       RAFTWORK_LISTEN_HOST: node.address,
       RAFTWORK_LISTEN_PORT: "7400",
+      RAFTWORK_CLUSTER_TLS: "none",
       RAFTWORK_CLUSTER_DISCOVERY: `{"type":"mdns","cluster":"shop","interface":"${node.address}"}`,
       RAFTWORK_CLUSTER_BOOTSTRAP_EXPECT: "1",
     });

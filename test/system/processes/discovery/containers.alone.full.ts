@@ -26,7 +26,10 @@ function start(within: readonly string[], script: string, args: readonly string[
 test("nodes that listen on all interfaces find each other at their listed addresses", async () => {
   const network = openNetwork(3);
   if (network === null) {
-    const cluster = { initialNodes: [{ nodeId: "n1", address: "10.77.0.1:7400" }] };
+    const cluster = {
+      initialNodes: [{ nodeId: "n1", address: "10.77.0.1:7400" }],
+      tls: "none" as const,
+    };
     const listen = { host: "0.0.0.0", port: 7400 };
     const checked = checkCluster({ nodeId: "n1", listen, cluster });
     expect(checked?.options.advertise).toBe("10.77.0.1:7400");

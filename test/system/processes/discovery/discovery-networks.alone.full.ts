@@ -36,6 +36,8 @@ function within(at: number): readonly [string, ...string[]] {
 function start(at: number, installed = built): Promise<string> {
   const environment = {
     RAFTWORK_LISTEN_HOST: "0.0.0.0",
+    // The release has neither a secret nor this setting.
+    ...(installed === built && { RAFTWORK_CLUSTER_TLS: "none" }),
     RAFTWORK_SERVER_PORT: "7480",
     RAFTWORK_CLUSTER_DISCOVERY: '{"type":"mdns","cluster":"shop"}',
     RAFTWORK_CLUSTER_BOOTSTRAP_EXPECT: "3",

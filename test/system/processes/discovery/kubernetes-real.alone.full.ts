@@ -112,10 +112,11 @@ class Deployment {
     await writeFile(join(account, "token"), await this.token(spec.serviceAccountName));
     const variables = (spec.containers[0]?.env ?? [])
       .filter((one) => one.name !== "RAFTWORK_CLUSTER_INITIAL_NODES")
-      // The one variable without a value refers to the pod's name.
+      // Besides the secret, the one variable without a value refers to the pod's name.
       .map((one) => [one.name, one.value ?? name] as const);
     const environment = {
       ...Object.fromEntries(variables),
+      RAFTWORK_CLUSTER_SECRET: "0123456789abcdef0123456789abcdef",
       RAFTWORK_SERVER_AUTH_TOKENS_FILE: join(MANIFESTS, "../tokens.yaml"),
       KUBERNETES_SERVICE_HOST: this.#plane.host.address,
       KUBERNETES_SERVICE_PORT: `${this.#plane.port}`,

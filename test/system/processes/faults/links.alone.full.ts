@@ -47,14 +47,17 @@ test("a follower that cannot be dialled is not ready, and reports why", async ()
   const block = await openProxy(proxyPort, port3);
   const nodes = await StartedNodes.open();
   onTestFinished(() => nodes.close());
-  const common = { MEMBERS: "3", RAFTWORK_SERVER_PORT: "0" };
-  const joining = { ...common, RAFTWORK_CLUSTER_JOIN: `127.0.0.1:${port1}` };
   const address = `127.0.0.1:${proxyPort}`;
+  const common = {
+    MEMBERS: "3",
+    RAFTWORK_SERVER_PORT: "0",
+    RAFTWORK_CLUSTER_INITIAL_NODES: `n1=127.0.0.1:${port1},n2=127.0.0.1:${port2},n3=${address}`,
+  };
   const third = { RAFTWORK_LISTEN_ADVERTISE: address, RAFTWORK_SERVER_PORT: `${http3}` };
   await Promise.all([
     nodes.start("n1", port1, { ...common, RAFTWORK_SERVER_PORT: `${http1}` }),
-    nodes.start("n2", port2, joining),
-    nodes.start("n3", port3, { ...joining, ...third }),
+    nodes.start("n2", port2, common),
+    nodes.start("n3", port3, { ...common, ...third }),
   ]);
   const ready = async (): Promise<number> =>
     (await fetch(`http://127.0.0.1:${http3}/ready`)).status;
