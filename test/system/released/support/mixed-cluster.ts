@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import type { ClusterInfo } from "raftwork";
+import type { ClusterInfo, NodeClusterOptions } from "raftwork";
 import { expect, onTestFailed, onTestFinished } from "vitest";
 import { REPLAY_RULES } from "../../../../src/model/base/replay-rules.ts";
 import { parseRecording } from "../../../../src/model/runs/recorded-history.ts";
@@ -57,6 +57,8 @@ interface NodeProcess {
 export class MixedCluster {
   /** File to which each step appends a line when it starts. */
   readonly executions: string;
+  /** Options of the nodes that are started from here on. */
+  protection: Pick<NodeClusterOptions, "secret" | "tls"> = {};
   readonly #directory: string;
   readonly #release: string;
   readonly #ports: readonly number[];
@@ -335,7 +337,7 @@ export class MixedCluster {
     const embedded = {
       dataDir,
       listen: { host: "127.0.0.1", port: this.#ports[NODE_IDS.indexOf(nodeId)] },
-      cluster: { initialNodes },
+      cluster: { initialNodes, ...this.protection },
     };
     const options = {
       nodeId,

@@ -18,6 +18,9 @@ const CLIENTS = [...NODE_IDS, ...NODE_IDS];
 const STAGE_TRANSFERS_MAX = IS_FULL ? 2000 : 60;
 
 export class Transfers {
+  /** The longest time in which transfers were open and none completed, in ms. */
+  longestPauseMs = 0;
+  #activeAt = performance.now();
   readonly #cluster: MixedCluster;
   /** The bookings that each account must have at the end. */
   readonly #expected = new Map<string, string[]>(ACCOUNTS.map((account) => [account, []]));
@@ -90,6 +93,7 @@ export class Transfers {
         continue;
       }
       const cents = (this.#started += 1);
+      const startedAt = performance.now();
       const id = `transfer-${cents}`;
       const from = ACCOUNTS[cents % ACCOUNTS.length] ?? "";
       const to = ACCOUNTS[(cents + 1 + (cents % 3)) % ACCOUNTS.length] ?? "";
@@ -98,6 +102,9 @@ export class Transfers {
       await this.#cluster.callWithRetry(nodeId, "start", "transfer", id, { from, to, cents });
       // Not started again: an acknowledged run that is lost fails this call.
       expect(await this.#cluster.callWithRetry(nodeId, "run", id, "waitForCompletion")).toBe(cents);
+      const pauseMs = performance.now() - Math.max(startedAt, this.#activeAt);
+      this.longestPauseMs = Math.max(this.longestPauseMs, pauseMs);
+      this.#activeAt = performance.now();
       await appendFile(this.#cluster.executions, `${id} result\n`);
       this.#completed[client] = (this.#completed[client] ?? 0) + 1;
     }
