@@ -91,6 +91,7 @@ Options:
   --raft-host inline|thread    default: the package's, inline on one node and thread on three
   --busy-poll on|off           default: the package's
   --encrypted                  with --backup or a workload: encrypt the data directories
+  --secret                     with --nodes: encrypt the traffic between nodes with cluster.secret
   --beside FOLDER              with --nodes 3 or --records: also measure the built clone in FOLDER
   --turns 1                    number of repetitions
   --json                       print one JSON line for each figure, and nothing else
@@ -151,6 +152,7 @@ const { values, positionals } = parseArgs({
     "busy-poll": { type: "string" },
     "disturbed-by": { type: "string", default: "stops" },
     encrypted: { type: "boolean", default: false },
+    secret: { type: "boolean", default: false },
     beside: { type: "string" },
     turns: { type: "string", default: "1" },
     json: { type: "boolean", default: false },
@@ -187,6 +189,7 @@ if (values["busy-poll"] !== undefined) {
   process.env["RAFTWORK_BUSY_POLL"] = oneOf("busy-poll", ["on", "off"]);
 }
 process.env["BENCH_ENCRYPTED"] = values.encrypted ? "1" : "";
+process.env["BENCH_SECRET"] = values.secret ? "1" : "";
 
 function oneOf(name: "raft-host" | "busy-poll" | "nodes", choices: readonly string[]): string {
   const value = values[name] ?? "";

@@ -78,7 +78,7 @@ const runtime = await WorkflowRuntime.open({
   dataDir: join(directory, nodeId),
   workflows: [...programs.all, ...graphs, failover],
   listen: { port: Number(address.slice(address.lastIndexOf(":") + 1)) },
-  cluster: { initialNodes: nodes },
+  cluster: { initialNodes: nodes, ...(process.env["BENCH_SECRET"] && { secret: "0".repeat(32) }) },
   ...benchEncryption(),
 });
 runtime.events.on("fatal", ({ error }) => tell({ type: "wrong", text: `fatal: ${error.message}` }));
