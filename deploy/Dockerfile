@@ -12,8 +12,10 @@ COPY workflows.mjs ./
 RUN mkdir /data && chown 1000 /data
 # The user `node`, by its number: Kubernetes cannot verify runAsNonRoot for a name.
 USER 1000
-VOLUME /data
+# No VOLUME: Docker would then hide a forgotten -v behind a volume that the next container does not get.
 ENV RAFTWORK_DATA_DIR=/data
+# Without RAFTWORK_SERVER_AUTH_TOKENS_FILE, the server answers only the probes.
+ENV RAFTWORK_SERVER_AUTH_ANONYMOUS=none
 EXPOSE 7400
 # As a list: a shell in between would get SIGTERM in place of the node.
 CMD ["node_modules/.bin/raftwork", "start", "workflows.mjs"]

@@ -1,4 +1,6 @@
-# Three nodes on one machine, configured by their environment alone: docker compose up
+# Three nodes on one machine, configured by their environment alone.
+#   echo CLUSTER_SECRET=$(openssl rand -hex 32) >> .env
+#   docker compose up
 x-node: &node
   build: .
   # Node as process 1 ignores signals that it has no handler for, and ends by none that it sends itself: init stands above it.
@@ -13,6 +15,7 @@ x-environment: &environment
   RAFTWORK_LISTEN_PORT: "7400"
   # The same list for each of them; each tells the others its own entry.
   RAFTWORK_CLUSTER_INITIAL_NODES: amber=amber:7400,birch=birch:7400,cedar=cedar:7400
+  RAFTWORK_CLUSTER_SECRET: ${CLUSTER_SECRET:?add a line CLUSTER_SECRET= to .env, with the output of openssl rand -hex 32}
   # Other containers reach the metrics, the API and the dashboard over plain HTTP, with a token from tokens.yaml.
   RAFTWORK_SERVER_HOST: 0.0.0.0
   RAFTWORK_SERVER_AUTH_TOKENS_FILE: /run/secrets/tokens.yaml

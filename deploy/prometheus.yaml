@@ -32,5 +32,6 @@ scrape_configs:
 
   # raftwork.service, from the same machine
   - job_name: raftwork-systemd
+    authorization: { credentials_file: raftwork-token }
     static_configs:
       - targets: ["127.0.0.1:7480"]

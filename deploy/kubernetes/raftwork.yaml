@@ -1,4 +1,5 @@
-# Three nodes as a StatefulSet. The pods start once the Secret exists, even with no token in it.
+# Three nodes as a StatefulSet. The pods start once both Secrets exist, even with no token in the file.
+#   kubectl create secret generic raftwork-cluster --from-literal=secret=$(openssl rand -hex 32)
 #   kubectl create secret generic raftwork-tokens --from-file=tokens.yaml
 #   kubectl apply -f raftwork.yaml
 apiVersion: v1
@@ -109,6 +110,9 @@ spec:
             # Names instead of addresses: a pod comes back with another address.
             - name: RAFTWORK_CLUSTER_INITIAL_NODES
               value: raftwork-0=raftwork-0.raftwork:7400,raftwork-1=raftwork-1.raftwork:7400,raftwork-2=raftwork-2.raftwork:7400
+            - name: RAFTWORK_CLUSTER_SECRET
+              valueFrom:
+                secretKeyRef: { name: raftwork-cluster, key: secret }
             # The probes need no token. The metrics, the API and the dashboard need one from the Secret raftwork-tokens.
             - name: RAFTWORK_SERVER_HOST
               value: 0.0.0.0

@@ -96,11 +96,14 @@ export class Container {
   async start(): Promise<Child> {
     const { image, spec, network, host } = this.#options;
     const root = await mkdtemp(join(network.directory, "root-"));
+    const layer = await mkdtemp(join(network.directory, "layer-"));
     const binds = [["/dev", "/dev"]];
     for (const mount of spec.mounts) binds.push([await this.#sourceOf(mount), mount.path]);
     const script = [
       "set -e",
-      `mount --bind ${image.root} ${root}`,
+      // As with an engine, what the container writes outside its mounts lands on an overlay.
+      `mount -t tmpfs tmpfs ${layer}; mkdir ${layer}/upper ${layer}/work`,
+      `mount -t overlay -o lowerdir=${image.root},upperdir=${layer}/upper,workdir=${layer}/work overlay ${root}`,
       ...binds.map(([from, to]) => `mkdir -p ${root}${to}; mount --bind ${from} ${root}${to}`),
       `touch ${root}/etc/resolv.conf; mount --bind ${network.resolvConf} ${root}/etc/resolv.conf`,
       `mount -t proc proc ${root}/proc`,

@@ -14,7 +14,13 @@ import { PostgresServer, serverDirectory } from "../../../support/processes/post
 import { Project } from "../project.ts";
 import { Builder, checkMachine, type Image, run } from "./build.ts";
 import { Container, Network, POLLING } from "./containers.ts";
-import { type ContainerSpec, composeServices, DEPLOY, podsOf } from "./manifests.ts";
+import {
+  type ContainerSpec,
+  composeServices,
+  DEPLOY,
+  podsOf,
+  systemdService,
+} from "./manifests.ts";
 
 const PORT = 7480;
 const ALERTS = readFileSync(join(DEPLOY, "alerts.yaml"), "utf8");
@@ -227,14 +233,37 @@ test("a node of compose.yaml opens with the tokens file as it is shipped", async
   expect((await network.get(`http://${container.address}:${PORT}/metrics`)).status).toBe(401);
 });
 
-test("a node with the default server, as in the systemd unit, is scraped from its own machine", async () => {
+test("a node of compose.yaml without its secret does not start", async () => {
+  const [service] = composeServices();
+  const { RAFTWORK_CLUSTER_SECRET: _secret, ...env } = service.env;
+  const network = new Network(1);
+  const spec = { ...service, env };
+  const container = new Container({ image, spec, network, host: network.hosts[0], tokens: "" });
+  const stderr = expect.stringContaining("RAFTWORK_CLUSTER_SECRET") as string;
+  expect(await (await container.start()).ended).toMatchObject({ code: 2, stderr });
+});
+
+test("the image alone needs a volume, and then answers only the probes", async () => {
   const network = new Network(0);
-  const mounts = [{ type: "volume", path: "/data" }] as const;
-  const probes = [`${PORT}/ready`];
-  const spec = { name: "alone", hostNames: [], env: {}, isReadOnly: true, mounts, probes };
   const host = { ...network.outside, address: "127.0.0.1" };
-  const container = new Container({ image, spec, network, host, tokens: "" });
+  const probes = [`${PORT}/ready`];
+  const containerWith = (mounts: ContainerSpec["mounts"]): Container => {
+    const spec = { name: "alone", hostNames: [], env: {}, isReadOnly: false, mounts, probes };
+    return new Container({ image, spec, network, host, tokens: "" });
+  };
+  const stderr = expect.stringMatching(/overlay.*volume/is) as string;
+  expect(await (await containerWith([]).start()).ended).toMatchObject({ code: 2, stderr });
+  await start([containerWith([{ type: "volume", path: "/data" }])]);
+  expect((await network.get(`http://127.0.0.1:${PORT}/api/v1/runs`)).status).toBe(401);
+});
+
+test("a node with the settings of the systemd unit is scraped from its own machine", async () => {
+  const network = new Network(0);
+  const host = { ...network.outside, address: "127.0.0.1" };
+  const spec = systemdService();
+  const container = new Container({ image, spec, network, host, tokens: tokens.file });
   await start([container]);
+  await expectClosed(network, container);
   await greet(network, container, "Ada");
   await expectScraped(network, [container], { job: "raftwork-systemd", absent: /_inbox_|_peer_/ });
 });

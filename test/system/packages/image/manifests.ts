@@ -1,6 +1,6 @@
 /** Reads the containers that the files of deploy/ describe, as Kubernetes and Compose would. */
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
@@ -8,6 +8,8 @@ import { parse, parseAllDocuments } from "yaml";
 export const DEPLOY = fileURLToPath(new URL("../../../../deploy", import.meta.url));
 /** The DNS domain of the services in the namespace `default`. */
 export const DOMAIN = "default.svc.cluster.local";
+
+const CLUSTER_SECRET = "0123456789abcdef0123456789abcdef";
 
 /** A volume outlives its container, an emptyDir does not, and a secret is the tokens file. */
 export type Mount = { readonly path: string } & (
@@ -41,7 +43,7 @@ interface Pod {
     Record<"startupProbe" | "livenessProbe" | "readinessProbe", Probe> & {
       command?: string[];
       securityContext: { readOnlyRootFilesystem?: boolean };
-      env: Array<{ name: string; value?: string; valueFrom?: { fieldRef?: object } }>;
+      env: Array<{ name: string; value?: string; valueFrom?: { secretKeyRef?: { name: string } } }>;
       ports: Array<{ name: string; containerPort: number }>;
       volumeMounts: Array<{ name: string; mountPath: string }>;
     },
@@ -62,7 +64,7 @@ interface Resource {
   };
 }
 
-/** Returns the pods of a manifest. A variable that refers to a Secret gets the database's URL. */
+/** Returns the pods of a manifest. The Secret raftwork-database has `databaseUrl`. */
 export function podsOf(file: string, databaseUrl = ""): ContainerSpec[] {
   const resources = parseAllDocuments(readFileSync(join(DEPLOY, file), "utf8")).map(
     (document) => document.toJS() as Resource,
@@ -89,8 +91,9 @@ function containerOf(
   { securityContext, volumes = [], containers: [container] }: Pod,
   { name: podName, databaseUrl }: { name: string; databaseUrl: string },
 ): Omit<ContainerSpec, "name" | "hostNames"> {
-  const env = container.env.map(({ name, value, valueFrom }) => {
-    return [name, value ?? (valueFrom?.fieldRef ? podName : databaseUrl)] as const;
+  const secrets: Labels = { "raftwork-database": databaseUrl, "raftwork-cluster": CLUSTER_SECRET };
+  const env = container.env.map(({ name, value, valueFrom: { secretKeyRef } = {} }) => {
+    return [name, value ?? (secretKeyRef ? secrets[secretKeyRef.name] : podName)] as const;
   });
   const mounts = container.volumeMounts.map(({ name, mountPath: path }): Mount => {
     const volume = volumes.find((one) => one.name === name);
@@ -116,7 +119,8 @@ function containerOf(
 /** Returns the services of compose.yaml. They have no health check, so the test probes /ready. */
 export function composeServices(): ContainerSpec[] {
   const text = readFileSync(join(DEPLOY, "compose.yaml"), "utf8");
-  const { services } = parse(text, { merge: true }) as {
+  const filled = text.replace(/\$\{CLUSTER_SECRET:\?.*\}/, CLUSTER_SECRET);
+  const { services } = parse(filled, { merge: true }) as {
     services: Record<string, { environment: Labels; volumes: string[]; secrets?: string[] }>;
   };
   return Object.entries(services).map(([name, { environment, volumes, secrets = [] }]) => ({
@@ -130,4 +134,28 @@ export function composeServices(): ContainerSpec[] {
     ],
     probes: ["7480/ready"],
   }));
+}
+
+/** Returns a container with the variables and the files of raftwork.service. */
+export function systemdService(): ContainerSpec {
+  const unit = readFileSync(join(DEPLOY, "raftwork.service"), "utf8").replaceAll("%S", "/var/lib");
+  const valuesOf = (key: string): string[] =>
+    [...unit.matchAll(new RegExp(`^${key}=(.*)`, "gm"))].flatMap(([, value]) => value.split(" "));
+  const [program, ...args] = valuesOf("ExecStart");
+  // Without the variables of the image. Its working directory stands in for that of the unit.
+  const env = ["/usr/bin/env", "-i", "PATH=/usr/local/bin", ...valuesOf("Environment")];
+  return {
+    name: "service",
+    hostNames: [],
+    env: {},
+    command: [...env, relative(valuesOf("WorkingDirectory")[0], program), ...args],
+    // DynamicUser gives the service a read-only system, and a state directory that it owns.
+    fsGroup: 1000,
+    isReadOnly: true,
+    mounts: [
+      { type: "volume", path: `/var/lib/${valuesOf("StateDirectory")[0]}` },
+      { type: "secret", path: "/etc/raftwork", file: "tokens.yaml" },
+    ],
+    probes: ["7480/ready"],
+  };
 }
