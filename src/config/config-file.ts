@@ -19,7 +19,7 @@ import { describeValue } from "../api/options.ts";
 import { errorMessage } from "../errors/base.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { importModule } from "../util/system/import-module.cjs";
-import { yamlText } from "../util/text/file-text.ts";
+import { tabAt, yamlText } from "../util/text/file-text.ts";
 import { plainName } from "../util/text/plain-name.ts";
 import { type FoundOptions, type OptionSource, unknownOption } from "./found-options.ts";
 import { OPTION_KINDS, withoutDatabaseUrls } from "./option-kinds.ts";
@@ -100,7 +100,10 @@ function readText(text: string, name: string, options: FoundOptions): void {
     const [problem = ""] = error.message.split(/: |\n/);
     const at = lines.linePos(error.pos[0]);
     // The rest of the error is not passed on: it quotes the file, which may contain a secret.
-    refuse(`${name}:${at.line}`, { expected: "YAML or JSON", found: problem });
+    refuse(`${name}:${at.line}`, {
+      expected: "YAML or JSON",
+      found: tabAt(text, error.pos[0]) ?? problem,
+    });
   }
   const { contents } = document;
   if (contents === null || (isScalar(contents) && contents.value === null)) return;
@@ -168,7 +171,14 @@ function addObject(input: Record<string, unknown>, prefix: string, target: Targe
     const isGroup = name === "cluster.tls" && typeof value === "object";
     const path = isUrl ? "log.url" : paths.find((one) => !isGroup && plainName(one) === name);
     const typed = target.typed?.[key];
+    const checkHasValue = (): void => {
+      if (value !== null || target.source !== "file") return;
+      const field = `${prefix}${key} (${from})`;
+      const message = `${field} has no value. Give it one, or remove the key to run without this option`;
+      throw new InvalidArgumentError({ field, message });
+    };
     if (path !== undefined) {
+      checkHasValue();
       const isTyped = OPTION_KINDS.get(path) === "data";
       target.options.add(path, isTyped ? (typed ?? value) : value, from, target.source);
       continue;
@@ -180,6 +190,7 @@ function addObject(input: Record<string, unknown>, prefix: string, target: Targe
     }
     const depth = name.split(".").length;
     const inner = `${group.split(".").slice(0, depth).join(".")}.`;
+    checkHasValue();
     if (value === null || value === undefined) continue;
     if (typeof value !== "object" || Array.isArray(value)) {
       // It might be a key or a secret.

@@ -16,8 +16,8 @@ import {
 } from "../runtime/options/option-expansion.ts";
 import type { RuntimeOptions } from "../runtime/options.ts";
 import { nearestName } from "../util/text/plain-name.ts";
-import { OPTION_KINDS, withoutDatabaseUrls } from "./option-kinds.ts";
-import { checkUnambiguous, mapTexts, optionValue, unitWarning } from "./option-values.ts";
+import { OPTION_KINDS, PROTECTIVE_OPTIONS, withoutDatabaseUrls } from "./option-kinds.ts";
+import { checkUnambiguous, checkUnit, mapTexts, optionValue } from "./option-values.ts";
 
 /** The value of an option and its origin, such as `raftwork.yaml:4` or `RAFTWORK_DATA_DIR`. */
 export interface FoundOption {
@@ -51,6 +51,8 @@ export class FoundOptions {
   readonly #prefix: string;
   /** Errors that are only warnings for a node that has data, so that it can still start. */
   readonly #deferred: InvalidArgumentError[] = [];
+  /** Protective options that a source has left empty, with their fields for messages. */
+  readonly #empty = new Map<string, string>();
   /**
    * The first option that chose between `cluster.tls: none` and the options below `cluster.tls`.
    */
@@ -67,14 +69,22 @@ export class FoundOptions {
   }
 
   /**
-   * Sets an option unless it already has a value. `null` and `undefined` count as not set.
+   * Sets an option unless it already has a value. `null`, `undefined` and an empty variable count
+   * as not set.
    * @throws {InvalidArgumentError}
    */
   add(path: string, input: unknown, from: string, source: OptionSource): void {
-    if (this.found.has(path) || input === undefined || input === null) return;
-    if (!path.startsWith(this.#prefix)) return;
+    if (this.found.has(path) || !path.startsWith(this.#prefix)) return;
     const kind = OPTION_KINDS.get(path) ?? "data";
     const field = `${path} (${from})`;
+    // `postgresLog` refuses an empty flag itself.
+    if (isLeftEmpty(path, input) && !(source === "flag" && path === "log.url")) {
+      // A flag is meant to replace the other sources.
+      if (source === "flag") refuseEmpty(field);
+      this.#empty.getOrInsert(path, field);
+      return;
+    }
+    if (input === undefined || input === null || (input === "" && source === "variable")) return;
     if (path === "cluster.secret") checkSecretSource(input, field, source);
     const expand = (text: string): string => {
       if (source === "module") return text;
@@ -86,9 +96,8 @@ export class FoundOptions {
       refuseDatabaseUrl(result, field);
       const [left] = UNEXPANDED.exec(result) ?? [];
       if (left !== undefined) {
-        this.warnings.push(
-          `${field}: ${left} was not expanded; set the variable and write \${NAME}`,
-        );
+        const message = `${field}: ${left} was not expanded; set the variable and write \${NAME}`;
+        this.#deferred.push(new InvalidArgumentError({ field, message }));
       }
       return result;
     };
@@ -105,9 +114,8 @@ export class FoundOptions {
     if (expanded === "" && input !== "") return;
     if (/^cluster\.tls\b/.test(path) && !this.#takesTls(path, field, source)) return;
     const value = optionValue(expanded, kind, field);
-    this.#deferring(() => checkUnambiguous(expanded, value, field));
-    const warning = unitWarning(path, value, field);
-    if (warning !== null) this.warnings.push(warning);
+    checkUnambiguous(expanded, value, field);
+    checkUnit(path, expanded, value, field);
     this.found.set(path, { value, from });
   }
 
@@ -115,10 +123,14 @@ export class FoundOptions {
    * Returns the options as WorkflowRuntime.open takes them, and separately those of the server.
    * Call it once, after the last source.
    *
-   * @throws {InvalidArgumentError} for a deferred error, if the data directory is known to be new
-   * or is only a cache.
+   * @throws {InvalidArgumentError} for a protective option that is empty in one source and set in
+   * no other; and for a deferred error, if the data directory is known to be new or is only a
+   * cache.
    */
   finish(): { readonly options: RuntimeOptions; readonly server: object } {
+    for (const [path, field] of this.#empty) {
+      if (!this.found.has(path)) refuseEmpty(field);
+    }
     const dataDir = this.found.get("dataDir")?.value;
     for (const error of this.#deferred) {
       if (this.found.has("log.url")) throw error;
@@ -190,6 +202,21 @@ export class FoundOptions {
       return undefined;
     }
   }
+}
+
+/** True if a protective option is named, but has no value. */
+function isLeftEmpty(path: string, input: unknown): boolean {
+  if (!PROTECTIVE_OPTIONS.has(path)) return false;
+  // A list of variables that are not set leaves its commas.
+  if (typeof input === "string") return /^[\s,]*$/.test(input);
+  // In a module, as in code, undefined means "not set". But `encryption`, `auth` and `audit` would
+  // vanish with their file.
+  return (input === undefined || input === null) && OPTION_KINDS.get(path) === "path";
+}
+
+function refuseEmpty(field: string): never {
+  const message = `${field} is empty. Give it a value, or remove it to run without this option`;
+  throw new InvalidArgumentError({ field, message });
 }
 
 function checkSecretSource(input: unknown, field: string, source: OptionSource): void {

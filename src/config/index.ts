@@ -83,7 +83,7 @@ export interface LoadedConfig {
   readonly server: ServerConfig;
   /** Each option that a source has set, by its path, such as `listen.port`. */
   readonly found: ReadonlyMap<string, FoundOption>;
-  /** Warnings about values that are valid but probably a mistake, such as `retention.age: 30`. */
+  /** Warnings about values that are valid but probably a mistake, such as `nodeId: $(POD_NAME)`. */
   readonly warnings: readonly string[];
 }
 
@@ -113,9 +113,9 @@ const SERVICE_LINK =
  * precedence. The name of a variable follows from the option's path, such as `RAFTWORK_LISTEN_PORT`
  * for `listen.port`. A value that is valid but probably a mistake causes a process warning.
  *
- * @throws {InvalidArgumentError} for an unknown option or `RAFTWORK_` variable, a value that cannot
- * be parsed, or a file that cannot be read or parsed. The message names the variable, or the file
- * and line.
+ * @throws {InvalidArgumentError} for an unknown option or `RAFTWORK_` variable, a value that is
+ * missing, lacks its unit or cannot be parsed, or a file that cannot be read or parsed. The message
+ * names the variable, or the file and line.
  * @example
  * ```ts
  * const config = await loadConfig();
@@ -204,13 +204,12 @@ function readEnvironment(
 ): void {
   const paths = new Map([...OPTION_KINDS.keys()].map((path) => [variableOf(path), path]));
   for (const [name, value] of Object.entries(environment)) {
-    // Shells and compose files use an empty variable to mean "not set".
-    if (!name.startsWith("RAFTWORK_") || value === undefined || value === "") continue;
+    if (!name.startsWith("RAFTWORK_") || value === undefined) continue;
     const path = paths.get(name);
     // For a service called raftwork-server, Kubernetes sets RAFTWORK_SERVER_PORT to such a value.
     if (path !== undefined && !/^(tcp|udp|sctp):\/\//.test(value)) {
       options.add(path, value, name, "variable");
-    } else if (!OTHER_VARIABLES.has(name) && !SERVICE_LINK.test(name)) {
+    } else if (value !== "" && !OTHER_VARIABLES.has(name) && !SERVICE_LINK.test(name)) {
       unknownOption(name, "environment", paths.keys());
     }
   }

@@ -111,6 +111,28 @@ export const SECRET_OPTIONS: ReadonlySet<string> = new Set([
   "log.url",
 ]);
 
+/**
+ * Options without which a node starts all the same, but with less protection or apart from its
+ * data. An empty value, as from a variable that a template did not find, must not unset them.
+ */
+export const PROTECTIVE_OPTIONS: ReadonlySet<string> = new Set([
+  "log.url",
+  "log.schema",
+  "log.environment",
+  "encryption.keyFile",
+  "retention.age",
+  "retention.runs",
+  "cluster.name",
+  "cluster.initialNodes",
+  "cluster.join",
+  "cluster.discovery",
+  "cluster.secret",
+  "server.publicUrl",
+  "server.auth.tokensFile",
+  "server.audit.keyFile",
+  "server.values",
+]);
+
 /** Removes database URLs from a message, because they may contain a password. */
 export function withoutDatabaseUrls(text: string): string {
   return text.replaceAll(/(postgres(?:ql)?:\/\/)(?!user:password@)[^\n]+/gi, "$1…");

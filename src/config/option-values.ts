@@ -146,24 +146,31 @@ export function checkUnambiguous(written: unknown, value: unknown, field: string
 }
 
 /**
- * Returns a warning for a number that is too small to be meant as milliseconds or bytes; otherwise
- * null.
+ * `written` is the option before {@link optionValue} converts it.
+ * @throws {InvalidArgumentError} for a number without a unit that is too small to be meant as
+ * milliseconds or bytes.
  */
-export function unitWarning(path: string, value: unknown, field: string): string | null {
+export function checkUnit(path: string, written: unknown, value: unknown, field: string): void {
   if (path === "cluster.discovery") {
-    const sources: unknown[] = [value].flat();
-    const refreshes = sources.filter(isData).map((source) => source["refresh"]);
-    const warnings = refreshes.map((one) => unitWarning("refresh", one, `refresh of ${field}`));
-    return warnings.find((warning) => warning !== null) ?? null;
+    for (const { refresh } of [value].flat().filter(isData)) {
+      checkUnit("refresh", refresh, refresh, `refresh of ${field}`);
+    }
+    return;
   }
-  if (typeof value !== "number" || value <= 0 || path.endsWith("Ms")) return null;
+  const hasUnit = typeof written === "string" && numberOf(written.trim()) === undefined;
+  if (hasUnit || typeof value !== "number" || value <= 0 || path.endsWith("Ms")) return;
+  const refuseBelow = (limit: number, unit: string, meant: string): void => {
+    if (value >= limit) return;
+    throw new InvalidArgumentError({
+      field,
+      expected: `a number with a unit, or at least ${limit} (${unit})`,
+      found: `${value}`,
+      advice: `Write ${value}${meant}, or ${value}${unit} if you mean that`,
+    });
+  };
   const kind = path === "refresh" ? "duration" : OPTION_KINDS.get(path);
-  const warning = (unit: string, meant: string): string =>
-    `${field}: ${value} means ${value} ${unit}; did you mean ${value}${meant}?`;
-  if (kind === "bytes") return value < 1024 ? warning("bytes", "MiB") : null;
+  if (kind === "bytes") refuseBelow(1024, "B", "MiB");
   // Up to a year in days, or a month in seconds.
-  if (path === "retention.age") {
-    return value < 3_600_000 ? warning("ms", value <= 366 ? "d" : "s") : null;
-  }
-  return kind === "duration" && value < 500 ? warning("ms", "s") : null;
+  if (path === "retention.age") refuseBelow(3_600_000, "ms", value <= 366 ? "d" : "s");
+  if (kind === "duration") refuseBelow(500, "ms", "s");
 }

@@ -112,7 +112,8 @@ test.each([
 
 describe("a parse error is reported with its position", () => {
   test.each([
-    ["a tab as indentation", "a:\n\tb: 1", "raftwork.yaml:2", "Tabs"],
+    ["a tab as indentation", "a:\n\tb: 1", "raftwork.yaml:2", "a tab"],
+    ["a tab after a space", "a:\n  b: 1\n \tc: 2", "raftwork.yaml:3", "a tab"],
     ["a key twice", "nodeId: a\nnodeId: b", "raftwork.yaml:2", "unique"],
     [
       "an unknown key",

@@ -64,6 +64,9 @@ test.each<[string, object]>([
   ["idleEviction: 1m30s", { idleEviction: "90000ms" }],
   ["idleEviction: 1.1 Seconds 5ms", { idleEviction: "1105ms" }],
   ["idleEviction: 1e3", { idleEviction: 1000 }],
+  ["maxResidentBytes: 512B", { maxResidentBytes: 512 }],
+  ["retention: { age: 30ms }", { retention: { age: "30ms" } }],
+  ["cluster.join: $[UNSET:-]", {}],
   ["lockTimeout: 30ms", { lockTimeout: "30ms" }],
   [
     "retention: { age: 30 days, runs: '100,000' }",
@@ -89,25 +92,64 @@ test.each<[string, object]>([
 });
 
 test.each([
-  ["retention: { age: 30 }", "retention.age (raftwork.yaml:1): 30 means 30 ms; did you mean 30d?"],
-  ["retention: { age: 86400 }", "did you mean 86400s?"],
-  ["callTimeout: 10", "did you mean 10s?"],
-  ["maxResidentBytes: 512", "512 means 512 bytes; did you mean 512MiB?"],
-  ["cluster.discovery: { type: dns, refresh: 5 }", "did you mean 5s?"],
-  ["nodeId: $(POD_NAME)", "$(POD_NAME) was not expanded"],
-])("%s is accepted with a warning", async (yaml, warning) => {
-  expect((await read(yaml)).warnings).toEqual([expect.stringContaining(warning)]);
+  ["retention: { age: 30 }", /retention.age \(raftwork.yaml:1\).* got 30.* 30d, or 30ms/],
+  ["retention: { age: 86400 }", /86400s, or 86400ms/],
+  ["callTimeout: 10", /10s, or 10ms/],
+  ["maxResidentBytes: 512", /512MiB, or 512B/],
+  ["cluster.discovery: { type: dns, refresh: 5 }", /5s, or 5ms/],
+  ["retention: { runs: 100.000 }", /100.000, which can mean 100 or 100000/],
+  ["encryption:\n  keyFile:", /encryption.keyFile \(raftwork.yaml:2\) has no value/],
+  ["encryption:\n  # keyFile: keys", /encryption \(raftwork.yaml:1\) has no value/],
+  ["server: { auth: { tokensFile: null } }", /tokensFile .* has no value/],
+  ["server: { auth: { tokensFile: '' } }", /tokensFile .* is empty/],
+  ["cluster:\n  tls:", /cluster.tls .* has no value/],
+  ["log:", /log .* has no value/],
+  ["drain:", /drain .* has no value/],
+])("%j is refused, also for a node that has data", async (yaml, message) => {
+  mkdirSync("old/db", { recursive: true });
+  await expect(read(yaml, { RAFTWORK_DATA_DIR: "old" })).rejects.toThrow(message);
 });
 
-test("loadConfig emits the warnings, and a number stays milliseconds", async () => {
+describe("an empty variable", () => {
+  test.each([
+    ["RAFTWORK_ENCRYPTION_KEY_FILE", ""],
+    ["RAFTWORK_SERVER_AUTH_TOKENS_FILE", ""],
+    ["RAFTWORK_CLUSTER_SECRET", "\n"],
+    ["RAFTWORK_CLUSTER_JOIN", ","],
+    ["RAFTWORK_LOG", ""],
+    ["RAFTWORK_LOG_SCHEMA", ""],
+  ])("is refused as %s, which it would turn off", async (name, value) => {
+    await expect(read("", { [name]: value })).rejects.toThrow(`(${name}) is empty`);
+  });
+
+  test("leaves its option to the file, or else to a harmless default", async () => {
+    const environment = { RAFTWORK_CLUSTER_JOIN: "", RAFTWORK_DATA_DIR: "", RAFTWORK_DRAIN: "" };
+    const { options } = await read("cluster.join: a:1", environment);
+    expect(options).toEqual({ cluster: { join: ["a:1"] } });
+  });
+
+  test("is refused in a flag, also if the file has the option", async () => {
+    writeFileSync("raftwork.yaml", "cluster.join: a:1");
+    const loading = loadConfig({ environment: {}, flags: { "cluster.join": "" } });
+    await expect(loading).rejects.toThrow("(--cluster-join) is empty");
+  });
+
+  test("is refused as the key file of a module", async () => {
+    writeFileSync("raftwork.config.mjs", "export default { encryption: { keyFile: undefined } };");
+    await expect(loadConfig({ environment: {} })).rejects.toThrow(/keyFile .* is empty/);
+  });
+});
+
+test("loadConfig emits the warnings", async () => {
   const emit = vi.spyOn(process, "emitWarning").mockReturnValue();
-  const environment = { RAFTWORK_RETENTION_AGE: "30" };
-  expect(await loadConfig({ environment })).toEqual({ retention: { age: 30 } });
-  expect(emit.mock.calls).toEqual([[expect.stringContaining("30d?"), { code: "RAFTWORK_CONFIG" }]]);
+  await loadConfig({ environment: { RAFTWORK_NODE_ID: "$(POD_NAME)" } });
+  expect(emit.mock.calls).toEqual([
+    [expect.stringContaining("$(POD_NAME) was not expanded"), { code: "RAFTWORK_CONFIG" }],
+  ]);
 });
 
 test.each([
-  ["retention: { runs: 100.000 }", "100.000, which can mean 100 or 100000"],
+  ["cluster.name: $(STAGE)", "$(STAGE) was not expanded"],
   ["payloadBytesMax: 1.024 KiB", "1.024, which can mean"],
   ["payloadBytesMax: 4M", "a size such as 4MiB"],
   ["retention: { age: 6M }", "a duration such as"],
@@ -188,11 +230,11 @@ describe("a node that has data", () => {
 
   test("starts with warnings on values that are refused for a new node", async () => {
     await opened({ dataDir: "old", nodeId: '"amber"' });
-    const yaml = "dataDir: old\nlabels: $[UNSET]\nretention: { runs: 100.000 }";
+    const yaml = "dataDir: old\nlabels: $[UNSET]\ncluster.name: $UNSET";
     const { options, warnings } = await read(yaml, { RAFTWORK_NODE_ID: '"amber"' });
-    expect(options).toMatchObject({ labels: [braces("$[UNSET]")], retention: { runs: 100 } });
+    expect(options).toMatchObject({ labels: [braces("$[UNSET]")], cluster: { name: "$UNSET" } });
     expect(warnings).toHaveLength(3);
-    expect((await opened(options)).nodeId).toBe('"amber"');
+    expect((await opened({ ...options, cluster: undefined })).nodeId).toBe('"amber"');
   });
 });
 
@@ -261,10 +303,8 @@ describe("config check", () => {
     vi.spyOn(process.stdout, "write").mockReturnValue(true);
     const stderr = vi.spyOn(process.stderr, "write").mockReturnValue(true);
     mkdirSync("disk");
-    await check("dataDir: disk/new\nretention: { age: 30 }");
-    expect(stderr.mock.calls).toEqual([
-      [expect.stringMatching(/^warning: .*did you mean 30d\?\n$/)],
-    ]);
+    await check("dataDir: disk/new\npayloadBytesMax: 32MiB");
+    expect(stderr.mock.calls).toEqual([[expect.stringMatching(/^warning: historyBytesMax .*\n$/)]]);
     expect(existsSync("disk/new")).toBe(false);
   });
 });

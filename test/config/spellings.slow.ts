@@ -18,7 +18,7 @@ import { TestCluster, TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
 import { leaveBounds, transferBounds } from "../../src/cluster/members/member-admin.ts";
 import { OPTION_KINDS } from "../../src/config/option-kinds.ts";
-import { optionValue, unitWarning } from "../../src/config/option-values.ts";
+import { checkUnit, optionValue } from "../../src/config/option-values.ts";
 import { checkOptions } from "../../src/runtime/options.ts";
 import { temporaryDirectory } from "../support/processes/directories.ts";
 import { optionRows } from "../system/examples/options-table.ts";
@@ -247,6 +247,6 @@ test("watchMs takes any whole number", () => {
   expect(member({ tls }).cluster?.tls).toEqual(tls);
 });
 
-test("a small number gets no warning if the option's name has the unit", () => {
-  expect(unitWarning("cluster.tls.watchMs", 100, "watchMs")).toBeNull();
+test("a small number is accepted if the option's name has the unit", () => {
+  expect(() => checkUnit("cluster.tls.watchMs", "100", 100, "watchMs")).not.toThrow();
 });

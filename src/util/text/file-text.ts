@@ -46,3 +46,14 @@ export function yamlText(bytes: Uint8Array, name: string): string {
   }
   return text;
 }
+
+/**
+ * Explains a YAML error at this offset if its line is indented with a tab, which the parser often
+ * reports as something else. Otherwise returns null.
+ */
+export function tabAt(text: string, offset: number): string | null {
+  // JSON may be indented with tabs.
+  if (/^\s*[[{]/.test(text)) return null;
+  const line = text.slice(text.lastIndexOf("\n", offset - 1) + 1);
+  return /^[ -]*\t/.test(line) ? "a tab in the indentation; YAML needs spaces" : null;
+}
