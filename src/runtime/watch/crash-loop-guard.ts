@@ -20,10 +20,11 @@ import {
   writeFileSync,
   writeSync,
 } from "node:fs";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { clearTimeout, setTimeout } from "node:timers";
 import type { RunGuard } from "../../engine/execution/base/run-guard.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
+import { DataPaths, FILE_MODE } from "../../replication/storage/base/data-dir.ts";
 import type { Logger } from "../../util/base/logger.ts";
 import { whileInUseSync } from "../../util/system/files.ts";
 import { TurnWatch, type TurnWatchData } from "./turn-watch.ts";
@@ -207,8 +208,9 @@ export class BootRecords {
    * receives read and write errors.
    */
   constructor(dataDir: string, onFailure: (error: unknown) => void = () => {}) {
-    this.#bootRecordPath = join(dataDir, "LIFE");
-    this.suspectsPath = join(dataDir, "SUSPECTS");
+    const paths = new DataPaths(dataDir);
+    this.#bootRecordPath = paths.bootRecordPath;
+    this.suspectsPath = paths.suspectsPath;
     this.#onFailure = onFailure;
     const previous = this.#attempt(() => readBootRecord(this.#bootRecordPath));
     this.#suspects = bySuspect(this.#attempt(() => readSuspects(this.suspectsPath)) ?? []);
@@ -225,7 +227,7 @@ export class BootRecords {
       hydrating: null,
       accused: isGuilty ? null : (hydrating ?? accused),
     };
-    this.#file = this.#attempt(() => openSync(this.#bootRecordPath, "w"));
+    this.#file = this.#attempt(() => openSync(this.#bootRecordPath, "w", FILE_MODE));
     this.#write(this.#record);
   }
 
@@ -299,7 +301,7 @@ export class BootRecords {
         return;
       }
       const fresh = `${this.suspectsPath}.new`;
-      writeFileSync(fresh, lines.join(""), { flush: true });
+      writeFileSync(fresh, lines.join(""), { flush: true, mode: FILE_MODE });
       whileInUseSync(() => renameSync(fresh, this.suspectsPath));
     });
   }

@@ -70,7 +70,7 @@ export class TurnCheck {
     const suspect = { workflowId, runNumber, why: "stuckTurn" };
     let err = null;
     try {
-      const file = openSync(suspectsPath, "a");
+      const file = openSync(suspectsPath, "a", 0o600);
       // Start with a newline, because an earlier process may have left a truncated line.
       writeSync(file, `\n${JSON.stringify(suspect)}\n`);
       fsyncSync(file);

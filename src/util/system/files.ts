@@ -21,6 +21,8 @@ const BUSY_DELAYS_MS: readonly number[] = [10, 20, 40, 80, 160, 320, 640, 1280, 
 
 /** Rejects unless the path exists and has the permissions. */
 export const access: typeof fs.access.__promisify__ = promised("access");
+/** Sets the permissions of a path. */
+export const chmod: typeof fs.chmod.__promisify__ = promised("chmod");
 /** Creates a hard link. */
 export const link: typeof fs.link.__promisify__ = promised("link");
 /** Creates a directory. If recursive, returns the first one that it created. */
