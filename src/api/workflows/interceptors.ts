@@ -28,8 +28,8 @@ export interface Interceptor {
   /**
    * Wraps each attempt of a step, on the node that runs it. `next` calls the step's function, at
    * most once. A value that this function returns, or an error that it throws, is the attempt's
-   * outcome. If it returns `undefined`, the outcome of `next()` stands, and the attempt fails if
-   * `next` was not called.
+   * outcome. If it returns `undefined`, the outcome of `next()` stands. If it never calls `next`,
+   * the attempt fails.
    */
   readonly step?: ((step: StepContext, next: () => Promise<unknown>) => unknown) | undefined;
 }
@@ -126,14 +126,10 @@ function wrap(fn: StepFn<unknown>, interceptor: Interceptor, index: number): Ste
     } finally {
       stage = "ended";
     }
-    if (value !== undefined) {
-      // An interceptor can replace only an error that it has seen.
-      if (outcome?.isObserved === false) await outcome;
-      return value;
-    }
-    if (outcome !== undefined) return outcome;
+    // An interceptor can replace only an outcome that it has asked for.
+    if (outcome !== undefined) return value !== undefined && outcome.isObserved ? value : outcome;
     const field = `interceptors[${index}].step`;
-    const message = `${field} ended without calling next(), so the step has not run. Write \`return next()\`, or return null to skip the step`;
+    const message = `${field} ended without calling next(), so the step has not run. Write \`return next()\`, or throw to refuse the step`;
     throw new InvalidArgumentError({ field, message });
   };
 }

@@ -266,6 +266,7 @@ describe("interceptors", () => {
       "await it before other work",
       async (_, next) => void (await [next(), new Promise(setImmediate)][1]),
     ],
+    ["await, but return a value", (_, next) => [next()].length],
     ["throw again", (_, next) => next().catch(() => {})],
   ])("leave the step's outcome if they do not %s", async (_, step) => {
     expect(await outcomesWith(step)).toEqual(["receipt", "declined"]);
@@ -274,14 +275,13 @@ describe("interceptors", () => {
   test.each<[string, Wrap, unknown[]]>([
     ["drop a result", (_, next) => next().then(() => null), [null, "declined"]],
     ["replace an error", (_, next) => next().catch(() => "later"), ["receipt", "later"]],
-    ["answer from a cache", () => "cached", ["cached", "cached"]],
-    ["not hide an error that they have not seen", (_, next) => [next()].length, [1, "declined"]],
   ])("with a value of their own can %s", async (_, step, expected) => {
     expect(await outcomesWith(step)).toEqual(expected);
   });
 
-  test.each<[string, () => void]>([
+  test.each<[string, () => unknown]>([
     ["nothing", () => {}],
+    ["a value", () => 1],
     ["an error", () => JSON.parse("")],
   ])(
     "that end with %s before next() fail the attempt, and cannot call it later",
@@ -290,7 +290,7 @@ describe("interceptors", () => {
       const gate = Promise.withResolvers<void>();
       const step: Wrap = (_, call) => {
         void gate.promise.then(call);
-        end();
+        return end();
       };
       await using runtime = await TestRuntime.open({
         workflows: [one],
@@ -298,7 +298,7 @@ describe("interceptors", () => {
       });
       const { message } = await errorOf(runtime.runWorkflow(one));
       expect(message).toMatch(
-        name === "nothing" ? /interceptors\[1]\.step.*return next\(\)/ : /JSON/,
+        name === "an error" ? /JSON/ : /interceptors\[1]\.step.*return next\(\)/,
       );
       gate.resolve();
       await runtime.sleep("1s");
