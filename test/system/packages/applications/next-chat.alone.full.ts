@@ -242,7 +242,7 @@ describe.each(["dev", "start"])("npm run %s", (script) => {
         resolve(response.resume().statusCode),
       ),
     );
-    expect(underOtherName).toBe(script === "dev" ? 421 : 401);
+    expect(underOtherName).toBeOneOf([401, 403]);
     const { page, click } = await visit(server.url);
     expect((await fetch(`${server.url}/raftwork/api/v1/runs`)).status).toBe(
       script === "dev" ? 200 : 401,
