@@ -162,6 +162,12 @@ test.each([
   await expect(Tokens.open(file, silentLogger)).rejects.toThrow(message);
 });
 
+test("a tab in a tokens file is named", async () => {
+  const file = join(directory, "tabbed.yaml");
+  writeFileSync(file, "- name: a\n\trole: b");
+  await expect(Tokens.open(file, silentLogger)).rejects.toThrow("line 2: a tab in the indentation");
+});
+
 test.each(["latin1", "utf16le"] as const)("a tokens file in %s is refused", async (encoding) => {
   const file = join(directory, "encoded.yaml");
   writeFileSync(file, typedEntry("name: M\xfcller\nrole: read"), encoding);
