@@ -24,6 +24,7 @@ export type OptionKind =
 export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, OptionKind>([
   ["nodeId", "text"],
   ["dataDir", "path"],
+  ["allowEphemeralDataDir", "switch"],
   ["log.url", "text"],
   ["log.passwordFile", "path"],
   ["log.schema", "text"],

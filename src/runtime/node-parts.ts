@@ -2,7 +2,7 @@
  * Opens the process resources of a runtime: the encryption keys, the data directory, the crash-loop
  * guard and the network.
  */
-import { isAbsolute, resolve, sep } from "node:path";
+import { isAbsolute, resolve } from "node:path";
 import { Discoveries } from "../cluster/discovery/discoveries.ts";
 import type { OpenDiscovery } from "../cluster/discovery/options.ts";
 import { DataDir } from "../replication/storage/base/data-dir.ts";
@@ -10,10 +10,10 @@ import { LevelBackend } from "../replication/storage/level-backend.ts";
 import type { Logger } from "../util/base/logger.ts";
 import { openRunQueue } from "../util/system/contention.ts";
 import { systemScheduler } from "../util/system/scheduler.ts";
+import { expectLastingDisk, needsLastingDisk } from "./ephemeral-disk.ts";
 import { openTransport } from "./host/open-transport.ts";
 import { openInlineCore } from "./inline-core.ts";
 import { NodeCore, type NodeCoreOptions, type WorkflowSideOptions } from "./node-core.ts";
-import { hasData } from "./options/option-expansion.ts";
 import type { CheckedOptions } from "./options.ts";
 import { NodeGuard } from "./watch/crash-loop-guard.ts";
 
@@ -33,11 +33,12 @@ const ENCRYPTED_SAVE_WAIT_MS = 1000;
  * stays open.
  * @throws {DataDirLockedError}
  * @throws {StorageCorruptedError}
- * @throws {InvalidArgumentError} for unusable TLS files.
+ * @throws {InvalidArgumentError} for unusable TLS files, or a new directory that will not last.
  */
 export async function openCore(options: OwnParts): Promise<NodeCore> {
   if (options.externalLog !== null) return options.externalLog.open(options);
-  warnOfDataDir(options);
+  expectLastingDisk(options);
+  warnOfRelativeDataDir(options);
   const discoveries = await openDiscoveries(options);
   const saveWaitMs = options.encryption === null ? undefined : ENCRYPTED_SAVE_WAIT_MS;
   const parts = { ...options, saveWaitMs, discoveries, onStopped: async () => discoveries?.end() };
@@ -49,19 +50,11 @@ export async function openCore(options: OwnParts): Promise<NodeCore> {
   }
 }
 
-/**
- * Warns of a directory that a deployment will delete, or that another working directory may have
- * replaced.
- */
-function warnOfDataDir({ dataDir, logger }: CheckedOptions): void {
-  const fields = { dataDir: resolve(dataDir) };
-  const isProduction = process.env["NODE_ENV"] === "production";
-  if (fields.dataDir.split(sep).includes(".next")) {
-    logger.warn(fields, "dataDir is inside .next, which each build deletes: move it to a volume");
-  } else if (isProduction && !isAbsolute(dataDir) && !hasData(dataDir)) {
-    const text = "a relative dataDir starts empty: use an absolute path that outlives a deployment";
-    logger.warn(fields, text);
-  }
+/** A first start looks the same as a start from another working directory, so this only warns. */
+function warnOfRelativeDataDir(options: CheckedOptions): void {
+  if (isAbsolute(options.dataDir) || !needsLastingDisk(options)) return;
+  const text = "a relative dataDir starts empty: use an absolute path that outlives a deployment";
+  options.logger.warn({ dataDir: resolve(options.dataDir) }, text);
 }
 
 /** A node's parts with its discovery sources. */

@@ -6,6 +6,7 @@ import { readConfig } from "../../config/index.ts";
 import { OPTION_KINDS, SECRET_OPTIONS } from "../../config/option-kinds.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
 import { readTls } from "../../replication/transport/grpc/tls.ts";
+import { expectLastingDisk } from "../../runtime/ephemeral-disk.ts";
 import { openDiscoveries, openKeys } from "../../runtime/node-parts.ts";
 import { storedNodeId } from "../../runtime/options/option-expansion.ts";
 import { type CheckedOptions, checkOptions } from "../../runtime/options.ts";
@@ -67,6 +68,7 @@ export async function checkConfig(flags: ConfigFlags): Promise<void> {
   // Loads the packages of the sources, but does not start them.
   await openDiscoveries({ discovery: checked.discovery, logger: silentLogger });
   checkDirectory(checked);
+  expectLastingDisk(checked);
   await checked.externalLog?.check?.();
   process.stdout.write(`The configuration is valid. Options set: ${found.size}.\n`);
 }
