@@ -8,7 +8,7 @@ import { InvalidArgumentError } from "../../errors/index.ts";
 import { FOREVER_MS } from "../../model/base/limits.ts";
 import { assertWellFormed } from "../../model/base/names.ts";
 import { encodeFailureHandler } from "../../model/commands/fields/failure-handler.ts";
-import { type Duration, parseDuration } from "../../util/text/duration.ts";
+import { type Duration, parseDuration, parseRetention } from "../../util/text/duration.ts";
 import { describeValue, optionsObject } from "../options.ts";
 import { checkSchema, type StandardSchemaV1 } from "../values/standard-schema.ts";
 import type { StepOptions, WorkflowContext } from "./context.ts";
@@ -307,7 +307,7 @@ function checkOnFailure(
 
 function retentionOf(input: Duration | "forever" | undefined): number | null {
   if (input === undefined) return null;
-  return input === "forever" ? FOREVER_MS : parseDuration(input, "defineWorkflow.retention");
+  return input === "forever" ? FOREVER_MS : parseRetention(input, "defineWorkflow.retention");
 }
 
 /** @throws {InvalidArgumentError} if `version` is not an integer from 1 to 2^31 - 1. */

@@ -50,6 +50,17 @@ export function parseTimeLeft(value: Duration, field: string): number {
     : wholeMs(milliseconds, value, field);
 }
 
+/**
+ * Like {@link parseDuration}, but refuses a number that is probably meant as days. A run would be
+ * deleted at once, and a repeated start would do its work again.
+ */
+export function parseRetention(value: Duration, field: string): number {
+  if (typeof value !== "number" || !(value > 0 && value <= 366)) return parseDuration(value, field);
+  const expected = "a duration with a unit, or more than 366 (ms)";
+  const advice = `Write "${value}d", or "${value}ms" if you mean that`;
+  throw new InvalidArgumentError({ field, expected, found: `${value}`, advice });
+}
+
 /** Describes the input of {@link durationOfText}, for error messages. */
 export const DURATION_FORMS = "a duration such as 500ms, 1.5s, 1m30s, 2h or 30d";
 

@@ -2,6 +2,7 @@
 // virtual time, ten days apart.
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/workflows/definition.ts";
+import { checkOptions } from "../../../src/runtime/options.ts";
 import { makeWorld, openNode, within } from "../support/virtual-node.ts";
 
 const DAY = 86_400_000;
@@ -36,3 +37,10 @@ test.each([
     await within(world, script.close());
   },
 );
+
+test("a retention in code that is probably meant as days is refused", () => {
+  const advice = 'Write "30d", or "30ms"';
+  const define = () => defineWorkflow({ name: "pay", version: 1, retention: 30 }, async () => {});
+  expect(define).toThrow(advice);
+  expect(() => checkOptions({ dataDir: "unused", retention: { age: 30 } }, {})).toThrow(advice);
+});

@@ -26,7 +26,7 @@ export function workflows({ define, step }) {
       };
       await step(ctx, "x", fail, { retry: { maximumAttempts: 1 } });
     }),
-    define("expires", async () => "gone", { retention: 1 }),
+    define("expires", async () => "gone", { retention: "1ms" }),
     define("waits", async (ctx) => ctx.waitForSignal("go")),
     define("sleeps", async (ctx) => {
       const before = await step(ctx, "before", () => "before");

@@ -67,7 +67,7 @@ function workflows(define, called) {
       if (ctx.runNumber === 1) throw new RangeError("jammed");
     }),
     define("order", order),
-    define("shortOrder", order, { retention: 1 }),
+    define("shortOrder", order, { retention: "1ms" }),
   ];
 }
 

@@ -110,7 +110,7 @@ describeModes(
       ["a retention of 0 warns once", defineJob({ retention: 0 }), { workflowId }, ENDED],
       [
         "a short retention that is over warns once",
-        defineJob({ retention: 100 }),
+        defineJob({ retention: "100ms" }),
         { workflowId },
         ENDED,
       ],
