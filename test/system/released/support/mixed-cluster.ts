@@ -327,10 +327,9 @@ export class MixedCluster {
       nodeId: id,
       address: `127.0.0.1:${this.#ports[at]}`,
     }));
-    const environment = build === "current" ? "production" : undefined;
     const dataDir = this.dataDirOf(nodeId);
     const { url, archive, hasDirectories } = this.#database ?? {};
-    const postgres = { url, environment, ...(archive && { archive }) };
+    const postgres = { url, ...(archive && { archive }) };
     const inDatabase = hasDirectories
       ? { dataDir, postgres }
       : { postgres: { ...postgres, snapshotAfterBytes: 1024 } };

@@ -19,6 +19,8 @@ const POLL = { interval: 20, timeout: TIMEOUT_MS };
  */
 const HAS_OWN_SNAPSHOT = `select from raftwork.cluster join raftwork.snapshot parts on parts.id = snapshot and parts.term = cluster.term
   where (select min(idx) from raftwork.log) > 1`;
+const REPLACE_TABLE = `alter table raftwork.cluster rename to original;
+  create table raftwork.cluster (like raftwork.original including all); insert into raftwork.cluster table raftwork.original`;
 const createDatabase = databases();
 
 /** Adds load until the leader has written a snapshot. */
@@ -53,7 +55,7 @@ test.each(releasesFrom("eb20337d"))(
   },
 );
 
-test("a cluster of the previous release upgrades node by node under load, and then has its environment", {
+test("a cluster of the previous release upgrades node by node under load, and then knows its database", {
   timeout: TIMEOUT_MS,
 }, async () => {
   const url = await createDatabase();
@@ -64,8 +66,10 @@ test("a cluster of the previous release upgrades node by node under load, and th
   // version.
   await cluster.upgrade(() => untilSnapshot(url, transfers));
   await transfers.stopAndCheck();
-  const log = postgresLog({ url, environment: "staging" });
+  // A new table has another oid, like that of a dump.
+  await query(url, REPLACE_TABLE);
+  const log = postgresLog({ url });
   await expect(WorkflowRuntime.open({ log, logLevel: "silent" })).rejects.toThrow(
-    'found "production"',
+    'found "database ',
   );
 });
