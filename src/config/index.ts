@@ -58,7 +58,10 @@ export interface ServerConfig {
   readonly certFile?: string | undefined;
   /** PEM file with the private key of that certificate. */
   readonly keyFile?: string | undefined;
-  /** The file of the tokens, and the role of callers without one. See `AuthOptions`. */
+  /**
+   * The file of the tokens, and the role of callers without one. One of them is required in
+   * production and behind a proxy. See `AuthOptions`.
+   */
   readonly auth?:
     | { readonly tokensFile?: string | undefined; readonly anonymous?: string | undefined }
     | undefined;
@@ -68,7 +71,10 @@ export interface ServerConfig {
   readonly audit?: { readonly keyFile?: string | undefined } | undefined;
   /** With `hidden`, only admins see inputs, results and variables. @defaultValue "shown" */
   readonly values?: string | undefined;
-  /** If true, a client may send several calls in one request. @defaultValue true */
+  /**
+   * If true, a client may send several calls in one request.
+   * @defaultValue true, except behind a proxy
+   */
   readonly sharedRequests?: boolean | undefined;
   /** If false, the API is served without the dashboard. @defaultValue true */
   readonly dashboard?: boolean | undefined;

@@ -32,6 +32,7 @@ const WORDS: Readonly<Record<string, string>> = {
   AnyWorkflow: "workflows",
   ExternalLog: "`postgresLog(…)`; in a file, [a URL](configuration.md#a-log-in-postgresql)",
   L: "logger",
+  'TlsOptions | "none"': 'options, or `"none"`',
   LogLevel: '`"debug"`, `"info"`, `"warn"`, `"error"`, `"silent"`',
   "{ nodeId: string; address?: string | undefined }": "`{ nodeId, address }`",
   "DiscoveryChoice | readonly DiscoveryChoice[]": "[sources](discovery.md)",
@@ -64,8 +65,9 @@ export function optionRows(path: string, name: string, prefix: string = ""): Opt
       defaultValue: defaultOf(member),
       meaning,
     };
-    const group = GROUPS[type];
-    return [row, ...(group === undefined ? [] : optionRows(group, type, `${option}.`))];
+    const [first = ""] = type.split(" | ");
+    const group = GROUPS[first];
+    return [row, ...(group === undefined ? [] : optionRows(group, first, `${option}.`))];
   });
 }
 

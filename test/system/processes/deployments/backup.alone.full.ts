@@ -208,7 +208,10 @@ test.each(MODES)("SIGKILL leaves nothing half done (%s)", async (mode) => {
   const keyFile = mode === "plain" ? undefined : join(root, "keys");
   if (keyFile !== undefined) writeFileSync(keyFile, keyFileOf("k1"));
   const keyFlags = keyFile === undefined ? [] : ["--encryption-key-file", keyFile];
-  const environment = { root, RAFTWORK_ENCRYPTION_KEY_FILE: keyFile ?? "" };
+  const environment = {
+    root,
+    ...(keyFile !== undefined && { RAFTWORK_ENCRYPTION_KEY_FILE: keyFile }),
+  };
   const port = (await startCluster(nodes, ["a"], environment)).get("a") ?? 0;
   await api(port, "/runs", { workflow: "bulky", workflowId: "big", input: "secret-value" });
   const status = async (): Promise<unknown> => api(port, "/runs/big/result");
