@@ -115,13 +115,20 @@ export async function restore(
   flags: RestoreFlags,
 ): Promise<void> {
   const backups = await import("../../runtime/backup.ts");
-  const { dataDir, nodeId, encryption, log } = await optionsOf(config);
+  const { dataDir, allowEphemeralDataDir, nodeId, encryption, log } = await optionsOf(config);
   if (log !== undefined && (config.flags["dataDir"] ?? config.flags["nodeId"]) !== undefined) {
     const message = `--data-dir and --node-id do not apply to a database. To restore into a directory, unset the option log (RAFTWORK_LOG).`;
     throw new CommandError(message, EXIT.usage);
   }
   let target: { dataDir?: string; nodeId?: string; database?: string } = {};
-  const options = { dataDir, nodeId, encryption, log, discardInbox: flags.discardInbox };
+  const options = {
+    dataDir,
+    allowEphemeralDataDir,
+    nodeId,
+    encryption,
+    log,
+    discardInbox: flags.discardInbox,
+  };
   const info = await backups.restore(file, options, async (found, { database, ...to }) => {
     target = database === undefined ? { dataDir: to.dataDir, nodeId: to.nodeId } : { database };
     if (flags.yes === true) return;

@@ -69,6 +69,11 @@ const PROGRAM = `
   seen.created = existsSync("memory/a");
   seen.allowed = await open("memory/allowed", config);
   seen.existing = await open("memory/allowed");
+  const source = await WorkflowRuntime.open({ dataDir: "disk/a" });
+  await source.backup("backup");
+  await source.close();
+  seen.restore = await outcome(WorkflowRuntime.restore("backup", { dataDir: "memory/restored" }));
+  seen.allowedRestore = await outcome(WorkflowRuntime.restore("backup", { dataDir: "memory/restored", ...config }));
   process.env.RAFTWORK_ALLOW_EPHEMERAL_DATA_DIR = "true";
   seen.variable = await open("memory/variable");
   delete process.env.RAFTWORK_ALLOW_EPHEMERAL_DATA_DIR;
@@ -99,6 +104,8 @@ if (spawnSync(UNSHARE[0], [...UNSHARE.slice(1), "sh", "-c", PROBE, tmpdir()]).st
       created: false,
       allowed: "opens",
       existing: "opens",
+      restore: "in memory (tmpfs)",
+      allowedRestore: "opens",
       variable: "opens",
       development: "opens",
     });
