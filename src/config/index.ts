@@ -151,10 +151,11 @@ export async function readConfig(sources: ConfigSources = {}): Promise<LoadedCon
   const options = new FoundOptions(environment, sources.prefix);
   for (const [path, text] of Object.entries(sources.flags ?? {})) {
     options.add(path, text, flagOf(path), "flag");
-    if (path === "log.url" && URL_PASSWORD.test(text))
-      options.warnings.push(
-        "log.url (--log): other users can read its password in the list of processes; set RAFTWORK_LOG instead",
-      );
+    if (path === "log.url" && URL_PASSWORD.test(text)) {
+      const field = "log.url (--log)";
+      const message = `${field}: other users can read its password in the list of processes. Set RAFTWORK_LOG instead`;
+      throw new InvalidArgumentError({ field, message });
+    }
   }
   readEnvironment(environment, options);
   const named =

@@ -115,7 +115,7 @@ test("runs move from a directory into a database and back, as a user who may not
   const at = ["--url", node.url];
   const [info, again, mixed] = await Promise.all([
     raftwork(["cluster", "info", ...at]),
-    raftwork(["restore", first, "--yes", "--log", url, "--log-schema", "Shop-1"]),
+    raftwork(["restore", first, "--yes", "--log-schema", "Shop-1"], { RAFTWORK_LOG: url }),
     raftwork(["restore", first, "--yes", "--data-dir", join(directory, "new")], env),
   ]);
   expect(info).toEqual(endedWith(0, "is held"));
@@ -151,10 +151,10 @@ test("the commands of the configuration and their errors hide the password", asy
   const url = server.url("missing").replace("@", `:${PASSWORD}@`);
   const results = await Promise.all([
     raftwork(["config", "print"], { RAFTWORK_LOG: url }),
-    raftwork(["config", "check", "--log", url]),
-    raftwork(["config", "check", "--log", `${url}?sslrootcert=missing.pem`]),
+    raftwork(["config", "check"], { RAFTWORK_LOG: url }),
+    raftwork(["config", "check"], { RAFTWORK_LOG: `${url}?sslrootcert=missing.pem` }),
     raftwork(["start", MODULE, `--log-url=${url}`]),
-    raftwork(["start", MODULE, "--log", url]),
+    raftwork(["start", MODULE], { RAFTWORK_LOG: url }),
   ]);
   expect(results).toEqual([
     endedWith(0, "log.url  (set)  RAFTWORK_LOG"),

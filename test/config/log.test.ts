@@ -59,7 +59,15 @@ test.each<[string, Sources, object]>([
     { yaml: `log: \${DATABASE_URL}`, environment: { DATABASE_URL: url } },
     DEFAULTS,
   ],
-  ["a flag over a file", { yaml: "log: postgres://other", flags: { "log.url": url } }, DEFAULTS],
+  [
+    "a flag over a file",
+    {
+      yaml: "log: postgres://other",
+      flags: { "log.url": url.replace("HUNTER2", "$SECRET") },
+      environment: { SECRET: "HUNTER2" },
+    },
+    DEFAULTS,
+  ],
   [
     "a mapping in a file",
     {
@@ -92,7 +100,7 @@ test.each<[string, Sources, object]>([
   const { options, warnings } = await load(sources);
   expect(await settingsOf(options.log)).toEqual(settings);
   expect(checkOptions(options, {}).dataDir).toBe("");
-  expect(warnings.filter((text) => !text.includes("list of processes"))).toEqual([]);
+  expect(warnings).toEqual([]);
 });
 
 test("a dollar sign in the password is kept, without a warning that quotes it", async () => {
@@ -121,6 +129,12 @@ test.each<[string, Sources, string]>([
   ],
   ["a URL as a group", { yaml: `cluster: ${url}` }, "options below cluster"],
   ["a schema without a URL", { yaml: "log: { schema: orders }" }, "got no URL"],
+  ["a password in a flag", { flags: { "log.url": url } }, "Set RAFTWORK_LOG"],
+  [
+    "a password in a flag's query",
+    { flags: { "log.url": "postgres://db?password=HUNTER2" } },
+    "Set RAFTWORK_LOG",
+  ],
   ["an empty flag", { flags: { "log.url": "" } }, "got no URL"],
   [
     "a lease out of range",
@@ -135,17 +149,4 @@ test.each<[string, Sources, string]>([
     message: expect.stringContaining(message) as string,
   });
   expect(inspect(error, { depth: null })).not.toMatch(/hunter2/i);
-});
-
-test.each([
-  ["postgres://app:HUNTER2@db/shop", 1],
-  ["postgres://app@db/shop?password=HUNTER2", 1],
-  ["postgres://app@db:5432/shop", 0],
-  ["postgres://app:$SECRET@db/shop", 0],
-])("--log %s gets %d warnings about the list of processes", async (text, count) => {
-  const environment = { SECRET: "HUNTER2", RAFTWORK_LOG: text };
-  const { warnings } = await readConfig({ environment, flags: { "log.url": text } });
-  expect(warnings).toEqual(Array(count).fill(expect.stringContaining("set RAFTWORK_LOG")));
-  expect(warnings.join()).not.toContain("HUNTER2");
-  expect((await readConfig({ environment })).warnings).toEqual([]);
 });
