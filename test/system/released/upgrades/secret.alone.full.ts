@@ -29,7 +29,7 @@ test.each([
     await cluster.leader();
     await transfers.progress(20);
     const pauseMs = Math.round(transfers.longestPauseMs);
-    console.log(`${name}, ${Object.keys(protection)}: longest pause ${pauseMs} ms`);
+    console.log(`${name}, ${Object.keys(protection).join()}: longest pause ${pauseMs} ms`);
   }
   await transfers.stopAndCheck();
 });
