@@ -143,7 +143,7 @@ export class NodeHost implements RaftHost {
     });
     this.log = options.tapLog?.(replica) ?? replica;
     this.admin =
-      cluster ?? aloneAdmin(store, () => this.#leads(), options.labels?.slice(0, LABELS_MAX));
+      cluster ?? aloneAdmin(store, () => this.#isLeader(), options.labels?.slice(0, LABELS_MAX));
   }
 
   /**
@@ -277,9 +277,10 @@ export class NodeHost implements RaftHost {
     });
   }
 
-  #leads(): boolean {
+  /** True from the election on, as the event `leaderChanged` says, not from the first commit. */
+  #isLeader(): boolean {
     if (this.#group === null || this.#stopping !== null) throw new RuntimeClosedError();
-    return this.#group.leads;
+    return this.#group.leaderReplicaId !== 0;
   }
 
   async #stop(): Promise<void> {

@@ -2,11 +2,12 @@
  * Goal: probes report the current state of a node. Method: a single node, a cluster without a
  * quorum, a closing node.
  */
-import { defineWorkflow } from "raftwork";
-import type { HealthAnswer } from "raftwork/server";
+import { defineWorkflow, WorkflowRuntime } from "raftwork";
+import { type HealthAnswer, serve } from "raftwork/server";
 import * as v from "valibot";
 import { expect, test } from "vitest";
 import { healthAnswer } from "../../../src/server/stats/health.ts";
+import { temporaryDirectory } from "../../support/processes/directories.ts";
 import { EVENTUALLY } from "../../support/waiting.ts";
 import { type Got, got, openServed, type Served } from "../support/served.ts";
 
@@ -59,4 +60,13 @@ test("a closing node is live and accepts no more calls", async () => {
   finishStep?.();
   await closing;
   await expect(at(served, "live")).rejects.toThrow("fetch failed");
+});
+
+test("a server that starts at the moment of the first election knows the leader", async () => {
+  const dataDir = temporaryDirectory();
+  await using runtime = await WorkflowRuntime.open({ dataDir, logLevel: "silent" });
+  await runtime.events.once("leaderChanged");
+  const { url } = await serve(runtime, { port: 0 });
+  const { body } = await got<HealthAnswer>(`${url}health`);
+  expect(body.checks.leader).toEqual({ ok: true, since: null, say: "A leader is known" });
 });
