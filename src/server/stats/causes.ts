@@ -80,9 +80,9 @@ const ERROR_CHARACTERS_MAX = 300;
 const ANCESTORS_MAX = 100;
 const IDLE_MS = 120_000;
 const PAGE_RUNS = 250;
-/** Quoted texts, values after `=`, and words with a digit, an `@` or a slash. */
+/** Quoted texts, values after `=`, and words with a digit, an `@` or a slash, also masked ones. */
 const VARIABLE =
-  /("[^"]*"|(?<!\w)'[^']*'|`[^`]*`|(?<==)[^\s,;)]+|(?<![\w.@/-])[\w.-]*(?:[\d@/]|:\/)(?:[\w.@/:%+?&=-]*\w)?)/u;
+  /("[^"]*"|(?<!\w)'[^']*'|`[^`]*`|(?<==)[^\s,;)]+|(?<![\w.@/-])[\w.-]*(?:[\d@/]|:\/)(?:(?:[\w.@/:%+?&=-]|\[redacted\])*(?:\w|\[redacted\]))?)/u;
 
 /** The causes of one node. */
 export class Causes {
