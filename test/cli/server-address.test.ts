@@ -50,6 +50,7 @@ describe("without the flag and the variable", () => {
   test.each([
     ["", "http://127.0.0.1:7480/", null],
     ["dataDir: x", "http://127.0.0.1:7480/", null],
+    [`cluster:\n  secret: $\{CLUSTER_SECRET}`, "http://127.0.0.1:7480/", null],
     ["server: { port: 8080 }", "http://127.0.0.1:8080/", "raftwork.yaml:1"],
     ['server: { host: "0.0.0.0", basePath: /a }', "http://127.0.0.1:7480/a/", "raftwork.yaml:1"],
     ["server:\n  publicUrl: https://a.test/b", "https://a.test/b/", "raftwork.yaml:2"],

@@ -86,8 +86,9 @@ async function ofConfiguration(
   directory: string,
 ): Promise<ServerAddresses> {
   const { readConfig } = await import("../../config/index.ts");
-  const { options, server, found } = await readConfig({ environment, directory });
-  const { dataDir } = options;
+  // A caller need not have the variables of the other options, such as the cluster's secret.
+  const { dataDir } = (await readConfig({ environment, directory, prefix: "dataDir" })).options;
+  const { server, found } = await readConfig({ environment, directory, prefix: "server." });
   const noted = dataDir === undefined ? null : await readServerFile(resolve(directory, dataDir));
   if (noted !== null) return addresses(noted, `the node of ${dataDir}`);
   const named = OPTIONS.find((option) => found.has(option));
