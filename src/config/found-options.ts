@@ -172,7 +172,8 @@ export class FoundOptions {
     try {
       secret = expandText(unquoted(text, field), { field, environment: this.#environment });
     } catch {
-      return refuse("another text, which is not shown");
+      const [, name] = /^\$\{(\w+)\}$/.exec(text) ?? [];
+      return refuse(name ? `a variable: ${name} is not set` : "another text, which is not shown");
     }
     // The name of a variable is easy to guess.
     if (UNEXPANDED.exec(secret)?.[0] === secret.trim()) refuse("a variable that is not set");

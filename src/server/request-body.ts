@@ -105,7 +105,9 @@ function checkConsumed(incoming: object, body: unknown): void {
   const advice = "Mount the handler before the body parser";
   if (state === "lost") {
     const found = "one that the application has consumed";
-    throw new InvalidArgumentError({ field, expected: "unread", found, advice });
+    const inFastify = `In Fastify, call removeAllContentTypeParsers() and addContentTypeParser("*", (_request, _payload, done) => done(null)) in the handler's plugin`;
+    const both = `${advice}. ${inFastify}`;
+    throw new InvalidArgumentError({ field, expected: "unread", found, advice: both });
   }
   // A list in place of recursion, because the depth has not been checked yet.
   const values = [body];

@@ -183,6 +183,11 @@ describe("cluster.secret", () => {
     expect(error).toMatchObject({ code: "ERR_INVALID_ARGUMENT" });
     expect(inspect(error)).not.toContain(SECRET);
   });
+
+  test("names its variable if that is not set", async () => {
+    await writeFile(join(directory, "raftwork.yaml"), `cluster:\n  secret: $\{MINE}`);
+    await expect(loadConfig({ directory, environment: {} })).rejects.toThrow("MINE is not set");
+  });
 });
 
 test("the first source decides between cluster.tls: none and certificates", async () => {

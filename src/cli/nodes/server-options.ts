@@ -12,7 +12,7 @@ import { checkServeOptions, type ServeOptions } from "../../server/access/serve-
 import { fileText } from "../../util/text/file-text.ts";
 
 const AUTH_ADVICE =
-  "Set RAFTWORK_SERVER_AUTH_TOKENS_FILE (server.auth.tokensFile) to a file with the lines that `raftwork token create` prints. To serve only the probes, set RAFTWORK_SERVER_AUTH_ANONYMOUS=none (server.auth.anonymous), or =metrics for the metrics too";
+  "Set RAFTWORK_SERVER_AUTH_TOKENS_FILE (server.auth.tokensFile) to a file with the line that `raftwork token create` tells you to add. To serve only the probes, set RAFTWORK_SERVER_AUTH_ANONYMOUS=none (server.auth.anonymous), or =metrics for the metrics too";
 
 /**
  * Returns the options for `serve`; null if the server is disabled.

@@ -144,10 +144,15 @@ export function checkCluster(options: {
 }): CheckedCluster | null {
   if (options.listen === undefined) {
     if (options.cluster === undefined) return null;
-    refuse("listen", "the address to listen on (required when cluster is set)", undefined);
+    const names = Object.keys(Object(options.cluster) as object).map((name) => `cluster.${name}`);
+    const cause = names[0] ?? "cluster";
+    refuse("listen", `the address to listen on (required when ${cause} is set)`, undefined);
   }
   const { nodeId } = options;
-  if (nodeId === undefined) refuse("nodeId", "unique for each node of a cluster", nodeId);
+  if (nodeId === undefined) {
+    const kept = 'a node that has run without one must keep its id, "node-1"';
+    refuse("nodeId", `unique for each node of a cluster (${kept})`, nodeId);
+  }
   const known = ["host", "port", "advertise"];
   const listen = optionsObject<NodeListenOptions>("listen", options.listen, { known });
   const host = listen.host ?? "127.0.0.1";
