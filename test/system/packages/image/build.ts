@@ -1,11 +1,9 @@
 /**
- * Builds images with buildah, without an engine or a registry of images. A base with conda-forge's
- * Node.js and a few programs of this machine stands in for the one that the Dockerfile names.
+ * Builds images with buildah, without an engine or a registry of images. A base with Node.js and a
+ * few other programs of this machine stands in for the one that the Dockerfile names.
  */
 import { execFile } from "node:child_process";
-import { existsSync } from "node:fs";
-import { cp, mkdir, readFile, realpath, symlink, writeFile } from "node:fs/promises";
-import { homedir } from "node:os";
+import { cp, mkdir, readFile, symlink, writeFile } from "node:fs/promises";
 import { join, normalize } from "node:path";
 import { promisify } from "node:util";
 import type { Project } from "../project.ts";
@@ -53,11 +51,10 @@ export class Builder {
   async createBase(dockerfile: string): Promise<void> {
     const [, name, major] =
       /^FROM (node:(\d+)\S*)$/m.exec(await readFile(dockerfile, "utf8")) ?? [];
-    const cache = process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache");
-    const prefix = join(cache, `raftwork/node-${major}`);
-    if (!existsSync(prefix)) throw new Error(`${prefix} is missing: ${INSTALL}`);
+    if (!process.version.startsWith(`v${major}.`))
+      throw new Error(`The tests of the image need Node.js ${major}`);
     const root = join(this.#directory, "base");
-    await fillBase({ root, prefix: await realpath(prefix) });
+    await fillBase({ root, prefix: join(process.execPath, "../..") });
     const variables = [
       "PATH=/usr/local/bin:/usr/bin:/bin",
       "npm_config_offline=true",
@@ -111,6 +108,8 @@ async function fillBase({ root, prefix }: { root: string; prefix: string }): Pro
   await copy(join(prefix, "lib/node_modules/npm"));
   await symlink("../lib/node_modules/npm/bin/npm-cli.js", join(root, "usr/local/bin/npm"));
   for (const name of ["etc", "root", "tmp", "proc", "dev"]) await mkdir(join(root, name));
+  // It finds the libraries outside the usual directories.
+  await copy("/etc/ld.so.cache");
   const users = "root:x:0:0::/root:/bin/sh\nnode:x:1000:1000::/nonexistent:/bin/sh\n";
   await writeFile(join(root, "etc/passwd"), users);
   await writeFile(join(root, "etc/group"), "root:x:0:\nnode:x:1000:\n");
