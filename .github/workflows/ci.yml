@@ -71,7 +71,7 @@ jobs:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # These parts install programs from conda-forge.
-      - if: contains(fromJSON('["discovery", "traces", "packages", "image"]'), matrix.part)
+      - if: contains(fromJSON('["discovery", "traces", "packages"]'), matrix.part)
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
