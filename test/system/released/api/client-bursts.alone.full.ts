@@ -12,7 +12,11 @@ import { PREVIOUS_RELEASE } from "../support/versions.ts";
 
 const within = ["sh", "-c", 'ulimit -n 1024 && exec "$@"', "sh"];
 
-async function startNode(cwd: string, options = {}): Promise<{ node: Child; url: string }> {
+async function startNode(
+  cwd: string,
+  options = {},
+  server = {},
+): Promise<{ node: Child; url: string }> {
   const source = `
     import { defineWorkflow, WorkflowRuntime } from "raftwork";
     import { serve } from "raftwork/server";
@@ -26,7 +30,7 @@ async function startNode(cwd: string, options = {}): Promise<{ node: Child; url:
       return i;
     });
     const runtime = await WorkflowRuntime.open({ dataDir: ${JSON.stringify(temporaryDirectory())}, workflows: [job], ...${JSON.stringify(options)} });
-    console.log("url=" + (await serve(runtime, { port: 0 })).url);
+    console.log("url=" + (await serve(runtime, { port: 0, ...${JSON.stringify(server)} })).url);
     process.stdin.resume();`;
   const node = Child.evaluate(source, { cwd, within });
   return { node, url: (await node.line("url=")).slice(4) };
@@ -111,11 +115,15 @@ test("a burst through nginx, which takes turns between a node of the previous re
   const initialNodes = ports.map((one, at) => ({ nodeId: `n${at}`, address: `127.0.0.1:${one}` }));
   const nodes = await Promise.all(
     [await buildRelease(PREVIOUS_RELEASE), root].map((cwd, at) =>
-      startNode(cwd, {
-        nodeId: `n${at}`,
-        listen: { host: "127.0.0.1", port: ports[at] },
-        cluster: { initialNodes },
-      }),
+      startNode(
+        cwd,
+        {
+          nodeId: `n${at}`,
+          listen: { host: "127.0.0.1", port: ports[at] },
+          cluster: { initialNodes },
+        },
+        { auth: { anonymous: "admin" } },
+      ),
     ),
   );
   await startNginx(
