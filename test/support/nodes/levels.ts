@@ -2,7 +2,7 @@
 import type { CommandLevels } from "../../../src/model/commands/command-levels.ts";
 
 /** The replay rules of each command level, from level 1. */
-const RULES = [0, 1, 1, 2, 3, 4, 5, 6, 6];
+const RULES = [0, 1, 1, 2, 3, 4, 5, 6, 7];
 
 /**
  * Returns the levels of a node that advertises an earlier level, and starts runs with the replay
