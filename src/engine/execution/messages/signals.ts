@@ -65,6 +65,9 @@ export interface ReceivedSignal extends EventPosition {
   readonly payload: Uint8Array;
   /** Signals only: true if the sender has chosen an id, so that a repeat is dropped. */
   readonly keepId?: boolean | undefined;
+  /** Signals only, as in the event. */
+  readonly withStart?: boolean | undefined;
+  readonly isInherited?: boolean | undefined;
   /** Updates only: the id under which the result is stored for the caller. */
   readonly requestId?: Uint8Array | undefined;
   /**
@@ -92,7 +95,7 @@ export interface SignalHandler {
    */
   readonly handle: (scope: Scope, payload: Uint8Array, received: ReceivedSignal) => unknown;
   readonly isExclusive?: boolean | undefined;
-  /** Updates only: throws to refuse the update. */
+  /** Updates only: refuses the update by throwing, or by returning false. */
   readonly validate?: ((input: unknown) => unknown) | undefined;
   /**
    * Set with `validate`: asks the leader to validate an update. The operation resolves with the
@@ -146,6 +149,8 @@ interface Mailbox {
    * next run will handle this name.
    */
   hadHandler?: true;
+  /** How many signals had been taken when the newest wait began; absent if there was no wait. */
+  awaitedAfter?: number;
   /**
    * Set in a temporary mailbox for the messages that still waited for an exclusive handler when its
    * scope ended. This empty child scope keeps the ended scope registered in its parent, so that the
@@ -227,13 +232,14 @@ export class Signals {
 
   /** Receives the next signal of the history. Returns the wait that it settles, if any. */
   receive(
-    signal: Pick<Signal, "name" | "payload" | "keepId" | "isInherited">,
+    signal: Pick<Signal, "name" | "payload" | "keepId" | "withStart" | "isInherited">,
     place: EventPosition,
   ): Operation | null {
-    const { name, payload, keepId } = signal;
+    const { name, payload, keepId, withStart, isInherited } = signal;
     const box = this.#box(name);
-    const received = { name, payload, keepId, ...place, ...this.#count(box) };
-    if (signal.isInherited === true) box.inherited += 1;
+    const counted = this.#count(box);
+    const received = { name, payload, keepId, withStart, isInherited, ...place, ...counted };
+    if (isInherited === true) box.inherited += 1;
     if (this.#deliverToHandler(box, received)) return null;
     const wait = this.decision === null ? nextWait(box) : undefined;
     if (wait === undefined) box.buffered.push(copyForBuffer(received));
@@ -277,6 +283,26 @@ export class Signals {
   /** True if a name has a handler, or had one in a scope that has ended. */
   hadHandler(name: string, kind: MessageKind): boolean {
     return this.#boxes.get(keyOf(name, kind))?.hadHandler === true;
+  }
+
+  /**
+   * True if the function takes the signals of a name one after another, so that each counts. If it
+   * has asked for only one, such as an approval, another is a mere repetition.
+   */
+  isSeries(name: string): boolean {
+    const box = this.#boxes.get(name);
+    if (box?.hadHandler === true) return takenFrom(box) > 1;
+    return (box?.awaitedAfter ?? 0) > 0;
+  }
+
+  /**
+   * True if the function would have taken another signal of a name, had that come earlier: it takes
+   * a series of them, or has asked for one and got no message at all.
+   */
+  wantedMore(name: string): boolean {
+    const box = this.#boxes.get(name);
+    const hasAsked = box?.hadHandler === true || box?.awaitedAfter !== undefined;
+    return this.isSeries(name) || (hasAsked && this.taken === null);
   }
 
   /** Names that have a handler, in alphabetical order. */
@@ -349,8 +375,10 @@ export class Signals {
 
   /** Appends a pending wait. */
   wait(name: string, operation: Operation): void {
+    const box = this.#box(name);
     this.#waits += 1;
-    this.#box(name).waits.push(operation);
+    box.waits.push(operation);
+    box.awaitedAfter = takenFrom(box);
   }
 
   /** Removes a wait that has got its signal, timed out or been cancelled. */
@@ -678,6 +706,11 @@ export class Signals {
  */
 function keyOf(name: string, kind: MessageKind): string {
   return kind === "signal" ? name : `\u0000${name}`;
+}
+
+/** Returns the number of messages that handlers and waits have taken from a mailbox. */
+function takenFrom({ received, buffered }: Mailbox): number {
+  return received - buffered.length;
 }
 
 /**
