@@ -164,7 +164,6 @@ export {
 /** Graph workflows. */
 export type {
   AnyNextNode,
-  GraphConflict,
   GraphDeclarations,
   GraphDefinition,
   GraphExecution,
@@ -239,6 +238,8 @@ export type {
 } from "./api/workflows/typed-context.ts";
 /** Defines a graph, to be registered as a workflow. */
 export { defineGraph } from "./builtins/graph/define-graph.ts";
+/** The reducer for a key that parallel graph nodes may overwrite. */
+export { lastWins } from "./builtins/graph/state/last-wins.ts";
 /** Node discovery. */
 export type { DiscoveryChoice } from "./cluster/discovery/options.ts";
 export type { Candidate, DiscoveringNode, Discovery } from "./cluster/discovery/source.ts";

@@ -40,7 +40,7 @@ const fan = defineGraph<
   name: "fan",
   version: 1,
   start: "split",
-  joins: { join: ["part"] },
+  joins: { join: ["split", "part"] },
   reducers: { sum: (all, more) => all + more },
   nodes: {
     split: (ctx) => ({

@@ -176,11 +176,12 @@ export const PAGES: readonly Page[] = [
     introduction:
       "A graph is a workflow whose nodes share a state and return the nodes to run next. In the types, `State` is that state, and `C` maps the name of each node to the type of its config. The guide explains [graphs](../guide/graphs.md).",
     sections: {
-      "Defining a graph": "defineGraph GraphOptions GraphDeclarations GraphDefinition GraphInput",
+      "Defining a graph":
+        "defineGraph lastWins GraphOptions GraphDeclarations GraphDefinition GraphInput",
       Nodes: "GraphNode GraphRunNode GraphFlowNode GraphNodeContext GraphFlowContext",
       "What a node returns": "GraphNodeResult ctx.next NextNode NextNodeOptions AnyNextNode",
       "A run of a graph": "runtime.graph.getRun GraphRun graphRun.*",
-      Status: "GraphStatus GraphExecution GraphItem GraphWait GraphConflict GraphSnapshot",
+      Status: "GraphStatus GraphExecution GraphItem GraphWait GraphSnapshot",
       "Nodes that are registered one by one":
         "GraphRegistry runtime.graph.* NamedGraphNode NamedGraphRunNode GraphStart",
       Events: "GraphNodeEvents GraphNodeEvent",

@@ -12,5 +12,6 @@ export {
 export * from "./calls.ts";
 export * from "./cluster.ts";
 export * from "./database.ts";
+export * from "./graphs.ts";
 export * from "./storage.ts";
 export * from "./workflows.ts";

@@ -345,7 +345,7 @@ export const doc = defineGraph<DocState, DocNodes>({
   version: 1,
   start: "extract",
   reducers: { text: (current, written) => [...current, ...written] },
-  joins: { publish: ["ocr"] },
+  joins: { publish: ["extract", "ocr"] },
   nodes: {
     extract: (ctx, state, config) => {
       const pages = config.url.length + ctx.attempt;

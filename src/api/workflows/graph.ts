@@ -164,7 +164,8 @@ export interface GraphNodeRules<State, Config, C> {
   /** Maximum concurrent executions of this node within one run. @defaultValue no limit */
   readonly concurrency?: number | undefined;
   /**
-   * Returns the nodes to run when this one has failed permanently. It must be pure.
+   * Returns the nodes to run when this one has failed permanently. It must be pure. It is not
+   * called for a `LostWriteError`.
    * @defaultValue `onNodeFailure` of the graph decides
    */
   readonly onFailure?:
@@ -242,8 +243,9 @@ export interface GraphOptions<State, C, D = None> extends GraphDeclarations<Stat
       | GraphNode<State, C[K], C, Returned<State, C>>["execute"];
   };
   /**
-   * Functions that merge an `update` of a key into its current value. They must be pure.
-   * @defaultValue the last write wins
+   * Functions that merge an `update` of a key into its current value. They must be pure. Use
+   * `lastWins` for a key that parallel nodes may overwrite.
+   * @defaultValue a node fails if it overwrites what a parallel node has changed
    */
   reducers?:
     | {
@@ -255,9 +257,17 @@ export interface GraphOptions<State, C, D = None> extends GraphDeclarations<Stat
   /**
    * Nodes that start automatically once every node in their list has run and none of those is
    * pending. If nothing else is left to run, a join also starts when only some of its list have
-   * run.
+   * run. For a fan-out, also list the node that starts it, so that the join runs if the fan-out is
+   * empty. A join that must be skipped then is written `{ onlyAfter: "read" }`.
    */
-  joins?: { readonly [K in JoinIn<C>]?: ReadonlyArray<NameIn<C>> | undefined } | undefined;
+  joins?:
+    | {
+        readonly [K in JoinIn<C>]?:
+          | ReadonlyArray<NameIn<C>>
+          | { readonly onlyAfter: NameIn<C> }
+          | undefined;
+      }
+    | undefined;
   /** Maximum number of nodes that run at a time within one run. @defaultValue no limit */
   concurrency?: number | undefined;
   /**
@@ -345,14 +355,6 @@ export interface GraphItem {
   readonly error: string | null;
 }
 
-/** A state key without a reducer that two nodes changed concurrently. The later write won. */
-export interface GraphConflict {
-  /** The node that wrote last. */
-  readonly nodeName: string;
-  /** Dot-separated path of the key. */
-  readonly path: string;
-}
-
 /** Status of a graph run. */
 export interface GraphStatus<State> {
   readonly workflowId: string;
@@ -391,8 +393,6 @@ export interface GraphStatus<State> {
     readonly waiting: number;
     readonly failed: number;
   };
-  /** The newest conflicts, at most 20. */
-  readonly conflicts: readonly GraphConflict[];
 }
 
 /** The state of a graph after an execution. */

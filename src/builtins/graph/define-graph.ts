@@ -64,7 +64,7 @@ const INPUT_KEYS = { known: ["initialState", "initialNodes", "metadata", "onNode
  * the type of the graph's `GraphDeclarations`. Without it, they are checked only at run time.
  *
  * @throws {InvalidArgumentError} for an unknown option, an invalid node, or a `start` or a join
- * that names an unknown node.
+ * that names an unknown node. Also for a join that lists only the node of a fan-out.
  * @example
  * ```ts
  * const count = defineGraph<{ words?: number }, { read: void; count: { text: string } }>({

@@ -14,6 +14,7 @@ import {
 } from "../../engine/execution/operations/step-options.ts";
 import { InvalidArgumentError, UnknownGraphNodeError } from "../../errors/index.ts";
 import { assertWellFormed } from "../../model/base/names.ts";
+import { isPlain } from "./state/graph-state.ts";
 import { checkIn, type NextRules } from "./state/outcome.ts";
 import { refuse } from "./state/refuse.ts";
 
@@ -102,19 +103,10 @@ export function buildPlan<State, C, D>(options: GraphOptions<State, C, D>): Grap
   const input = optionsObject("defineGraph", options, { known: GRAPH_KEYS });
   const nodes = nodesOf(input.nodes);
   const names = [...nodes.keys()];
-  const assertNode = (name: unknown, field: string): void => {
-    if (typeof name === "string" && nodes.has(name)) return;
-    refuse(`defineGraph.${field}`, `one of the nodes ${names.join(", ")}`, name);
-  };
-  if (input.start !== undefined) assertNode(input.start, "start");
-  const joins = new Map(Object.entries(objectOf(input.joins, "defineGraph.joins")));
-  for (const [name, joined] of joins) {
-    assertNode(name, "joins: a key");
-    if (!Array.isArray(joined) || joined.length === 0) {
-      refuse(`defineGraph.joins.${name}`, "an array with at least one node name", joined);
-    }
-    for (const one of joined) assertNode(one, `joins.${name}`);
-  }
+  if (input.start !== undefined) assertNode(input.start, "start", names);
+  const joins = Object.entries(objectOf(input.joins, "defineGraph.joins")).map(
+    ([join, list]) => [join, joinedNodes(join, list, { names, start: input.start })] as const,
+  );
   const reducers = Object.entries(objectOf(input.reducers, "defineGraph.reducers"));
   for (const [key, reducer] of reducers) {
     if (typeof reducer !== "function") refuse(`defineGraph.reducers.${key}`, "a function", reducer);
@@ -126,13 +118,59 @@ export function buildPlan<State, C, D>(options: GraphOptions<State, C, D>): Grap
     registered: null,
     check: checkIn(nodes),
     start,
-    joins: joins as ReadonlyMap<string, readonly string[]>,
+    joins: new Map(joins),
     reducers: new Map(reducers as ReadonlyArray<[string, Reducer]>),
     concurrency: limitOf(concurrency, "defineGraph.concurrency"),
     onNodeFailure: oneOf("defineGraph.onNodeFailure", input.onNodeFailure, ["fail", "deadLetter"]),
     executionsMax: limitOf(executionsMax, "defineGraph.executionsMax"),
     warnings: [...nodes.values()].flatMap((node) => node.warnings ?? []),
   };
+}
+
+function assertNode(
+  name: unknown,
+  field: string,
+  names: readonly string[],
+): asserts name is string {
+  if (typeof name === "string" && names.includes(name)) return;
+  refuse(`defineGraph.${field}`, `one of the nodes ${names.join(", ")}`, name);
+}
+
+/**
+ * Validates a join and returns the nodes that it waits for.
+ *
+ * A join of one node collects a fan-out. A run cannot tell an empty fan-out from a branch that was
+ * not taken, because both return no next nodes, so the definition must say whether the join runs.
+ */
+function joinedNodes(
+  join: string,
+  list: unknown,
+  { names, start }: { names: readonly string[]; start: string | undefined },
+): readonly string[] {
+  assertNode(join, "joins: a key", names);
+  const field = `defineGraph.joins.${join}`;
+  if (isPlain(list)) {
+    const { onlyAfter } = optionsObject(field, list, { known: ["onlyAfter"] });
+    assertNode(onlyAfter, `joins.${join}.onlyAfter`, names);
+    return [onlyAfter];
+  }
+  if (!Array.isArray(list) || list.length === 0)
+    refuse(field, "an array with at least one node name, or { onlyAfter }", list);
+  for (const one of list) assertNode(one, `joins.${join}`, names);
+  const joined = list as readonly string[];
+  const [only] = joined;
+  const others = names.filter((name) => name !== only && name !== join);
+  // The start always runs, and so does a node that no other can precede.
+  if (new Set(joined).size > 1 || only === start || others.length === 0) return joined;
+  const node = JSON.stringify(only);
+  const before = others.length === 1 ? JSON.stringify(others[0]) : "NODE";
+  throw new InvalidArgumentError({
+    field,
+    message:
+      `${field} lists only ${node}, so an empty fan-out would skip the join. ` +
+      `To run it then too, also list the node that fans out: ${join}: [${before}, ${node}]. ` +
+      `To skip it, or to keep a version that has open runs as it is, write ${join}: { onlyAfter: ${node} }`,
+  });
 }
 
 function nodesOf(input: unknown): ReadonlyMap<string, AnyGraphNode> {

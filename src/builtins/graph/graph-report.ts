@@ -3,12 +3,7 @@
  */
 
 import type { DeadLetter, GraphWait } from "../../api/descriptions/description.ts";
-import type {
-  GraphConflict,
-  GraphExecution,
-  GraphItem,
-  GraphStatus,
-} from "../../api/workflows/graph.ts";
+import type { GraphExecution, GraphItem, GraphStatus } from "../../api/workflows/graph.ts";
 import { operationName } from "../../display/operation-name.ts";
 import type { GraphSupport } from "../../engine/execution/context/graph-support.ts";
 import { GRAPH_QUERIES } from "../../model/base/names.ts";
@@ -57,7 +52,6 @@ export interface GraphReport {
   readonly failed: readonly GraphItem[];
   readonly abandoned: readonly GraphItem[];
   readonly deadLetters: readonly GraphItem[];
-  readonly conflicts: readonly GraphConflict[];
 }
 
 /** The interpreter's data that reports are built from. */
@@ -277,7 +271,6 @@ function reportOf(run: Reported, hasEnded: boolean): GraphReport {
     failed: listOf(failed),
     abandoned: listOf(abandoned),
     deadLetters: listOf(failed.filter((item) => item.state === "dead")),
-    conflicts: state.conflicts,
   };
 }
 

@@ -1,5 +1,5 @@
 /** When a long graph continues as new, and what it carries over. */
-import type { GraphConflict } from "../../api/workflows/graph.ts";
+import type { ReplayRules } from "../../model/base/replay-rules.ts";
 import type { Failure } from "../../model/commands/command.ts";
 import type { Item } from "./graph-items.ts";
 import type { Edges } from "./graph-report.ts";
@@ -38,7 +38,8 @@ export interface Renewal {
   readonly joined: ReadonlyMap<string, ReadonlySet<string>>;
   readonly done: readonly CarriedDone[];
   readonly edges: Edges;
-  readonly conflicts: readonly GraphConflict[];
+  /** Set if the first run of the graph had this rule. */
+  readonly failsLostWrites?: true;
   readonly started: number;
   readonly age: number;
   /** True if an earlier run had a child when it continued. */
@@ -47,6 +48,16 @@ export interface Renewal {
   readonly omittedKeys?: readonly string[] | undefined;
   /** Set if the graph is being undone. `done` then has the compensations that are left. */
   readonly undoing?: { readonly cause: Failure; readonly errors: readonly Failure[] } | undefined;
+}
+
+/**
+ * Returns the rules for a run's state. A continuation gets the newest rules, but a graph that began
+ * while the last write won must not fail for that halfway.
+ */
+export function rulesAfter(renewal: Renewal | undefined, rules: ReplayRules): ReplayRules {
+  return renewal === undefined || renewal.failsLostWrites
+    ? rules
+    : { ...rules, failsLostWrites: false };
 }
 
 /**

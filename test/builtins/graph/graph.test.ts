@@ -1,7 +1,7 @@
 // Goal: graph features that the scenarios (test/system/scenarios/builtins/graphs.test.ts) do not
 // cover. Method: small graphs in the test runtime, on virtual time; with `replay: "always"` each is
 // also replayed after every event.
-import { defineGraph, defineWorkflow } from "raftwork";
+import { defineGraph, defineWorkflow, lastWins } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 
@@ -27,7 +27,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
       name: "doc",
       version: 1,
       start: "extract",
-      joins: { review: ["ocr"] },
+      joins: { review: ["extract", "ocr"] },
       reducers: { text: (now, more) => [...now, ...more].sort() },
       nodes: {
         extract: (ctx, state, { url }) => ({
@@ -145,7 +145,8 @@ test("a graph's status lists completed, running, waiting and failed nodes, and c
     version: 1,
     start: "split",
     onNodeFailure: "deadLetter",
-    joins: { late: ["part"] },
+    joins: { late: { onlyAfter: "part" } },
+    reducers: { n: lastWins },
     nodes: {
       split: (ctx) => ({
         update: { n: 1 },
@@ -211,23 +212,6 @@ test("a graph's status lists completed, running, waiting and failed nodes, and c
 `);
 });
 
-test("a key that two parallel nodes change is reported as a conflict", async () => {
-  const graph = defineGraph<{ n: number }, { a: void; b: void }>({
-    name: "conflict",
-    version: 1,
-    nodes: { a: () => ({ update: { n: 1 } }), b: () => ({ update: { n: 2 } }) },
-  });
-  await using runtime = await TestRuntime.open({ workflows: [graph] });
-  const initialNodes = [{ nodeName: "a" }, { nodeName: "b" }] as const;
-  const { workflowId } = await runtime.startWorkflow(graph, {
-    initialState: { n: 0 },
-    initialNodes,
-  });
-  const run = runtime.graph.getRun(workflowId);
-  expect(await run.waitForCompletion()).toEqual({ n: 2 });
-  expect((await run.getStatus()).conflicts).toEqual([{ nodeName: "b", path: "n" }]);
-});
-
 const FINE = { name: "g", version: 1, nodes: { a: () => ({}) } };
 
 test.each<[string, object]>([
@@ -245,6 +229,7 @@ test.each<[string, object]>([
   ["defineGraph.joins: a key", { joins: { b: ["a"] } }],
   ["defineGraph.joins.a", { joins: { a: [] } }],
   ["defineGraph.joins.a", { joins: { a: ["b"] } }],
+  ["defineGraph.joins.a.onlyAfter", { joins: { a: { onlyAfter: "b" } } }],
   ["defineGraph.reducers.n", { reducers: { n: 1 } }],
   ["defineGraph.concurrency", { concurrency: 1.5 }],
   ["defineGraph.onNodeFailure", { onNodeFailure: "ignore" }],

@@ -3,7 +3,7 @@
 // their histories event by event, and predicts each execution's number and start time. The same
 // seeds then run again with crashes and replays.
 import { createHash } from "node:crypto";
-import { defineGraph, type GraphDefinition } from "raftwork";
+import { defineGraph, type GraphDefinition, lastWins } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { parseOperationKey } from "../../../src/model/base/operation-key.ts";
@@ -109,13 +109,15 @@ function graphOf(plan: Plan, begins: Map<string, number>, now: () => number): De
       };
     },
   });
+  const [only, other] = plan.joins;
   return defineGraph<State, Nodes>({
     name: "random",
     version: 1,
     concurrency: plan.concurrency,
-    joins: plan.joins.length === 0 ? {} : { join: plan.joins },
+    joins: only === undefined ? {} : { join: other ? plan.joins : { onlyAfter: only } },
     reducers: {
       ends: (all, more) => all + more,
+      last: lastWins,
       ids: (all, more) => ({ ...all, ...more }),
     },
     nodes: {

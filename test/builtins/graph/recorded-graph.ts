@@ -26,7 +26,7 @@ export function paperGraph(fails: boolean): GraphDefinition<Paper, PaperNodes> {
     version: 1,
     start: "split",
     concurrency: 3,
-    joins: { count: ["read"] },
+    joins: { count: { onlyAfter: "read" } },
     reducers: {
       texts: (all, more) => ({ ...all, ...more }),
       notes: (all, more) => [...all, ...more],

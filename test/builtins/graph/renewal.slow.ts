@@ -27,7 +27,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
       version: 1,
       start: "loop",
       onNodeFailure: "deadLetter",
-      joins: { all: ["late"] },
+      joins: { all: { onlyAfter: "late" } },
       // They run concurrently.
       reducers: { late: (now, more) => now + more },
       nodes: {

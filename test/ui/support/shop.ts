@@ -135,7 +135,7 @@ const readCatalogue = defineGraph<
   name: "read_catalogue",
   version: 1,
   start: "split",
-  joins: { review: ["translate"] },
+  joins: { review: { onlyAfter: "translate" } },
   reducers: { texts: (all, more) => ({ ...all, ...more }) },
   nodes: {
     split: (ctx, { pages }) => ({

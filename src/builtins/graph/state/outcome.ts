@@ -36,6 +36,12 @@ export interface Outcome {
   readonly changes?: readonly Change[];
   /** Keys of `update`, which go through reducers. */
   readonly written?: ReadonlyArray<readonly [key: string, value: unknown]>;
+  /**
+   * The changed keys that had a reducer when the node ran. A reducer that is deployed later does
+   * not apply to this outcome, so the node that it repairs fails on replay as it did, and can be
+   * retried.
+   */
+  readonly reduced?: readonly string[];
   readonly next?: readonly NextItem[];
   readonly data?: unknown;
   /**
@@ -62,6 +68,8 @@ export interface Before {
   readonly state: unknown;
   readonly version: number;
   readonly rules: NextRules;
+  /** The reducers that the outcome records; null under rules that record none. */
+  readonly reducers: ReadonlyMap<string, unknown> | null;
 }
 
 interface ReturnedNode {
@@ -96,6 +104,10 @@ export function parseOutcome(returned: unknown, before: Before): Outcome {
   if (changes.length > 0) outcome.changes = changes;
   const written = update === undefined ? NONE : Object.entries(update);
   if (written.length > 0) outcome.written = written;
+  const reduced = [...(before.reducers?.keys() ?? NONE)].filter(
+    (key) => written.some(([one]) => one === key) || changes.some(([path]) => path[0] === key),
+  );
+  if (reduced.length > 0) outcome.reduced = reduced;
   const next = nextItems(nextNodes, before.rules);
   if (next.length > 0) outcome.next = next;
   if (data !== undefined) outcome.data = data;

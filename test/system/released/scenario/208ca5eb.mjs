@@ -259,7 +259,7 @@ function others({ raftwork, define, step, record, retention }) {
       version: 1,
       retention,
       start: "split",
-      joins: { count: ["row"] },
+      joins: { count: ["split", "row"] },
       reducers: {
         seen: (all = [], more) => [...all, ...more].sort((one, other) => (one < other ? -1 : 1)),
       },

@@ -145,7 +145,7 @@ function graphs({ raftwork, step, record, retention }) {
   };
   const graph = { name: "parallelWrites", version: 1, retention, start: "split" };
   const nodes = { split: () => fanOut("before"), add, gather: { flow } };
-  return [raftwork.defineGraph({ ...graph, joins: { gather: ["add"] }, nodes })];
+  return [raftwork.defineGraph({ ...graph, joins: { gather: ["split", "add"] }, nodes })];
 }
 
 /** In each first run, Ada's check fails and Bob is paid. The fork keeps Bob's results. */

@@ -225,7 +225,7 @@ describeModes(MODES, (mode, test) => {
       name: "fan",
       version: 1,
       start: "split",
-      joins: { add: ["part"] },
+      joins: { add: ["split", "part"] },
       reducers: { seen: (all, more) => [...all, ...more] },
       nodes: {
         split: (ctx) => ({
