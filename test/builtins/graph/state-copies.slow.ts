@@ -2,7 +2,7 @@
 // ordinary graph meets no proxy. Method: a registered type in each row counts the copies.
 // copy-limit.slow.ts has the limit of a run.
 import { inspect, types } from "node:util";
-import { defineGraph, registerType } from "raftwork";
+import { defineGraph, lastWins, registerType } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
 import { type LogLine, recordingLogger } from "../../support/recording-logger.ts";
@@ -40,7 +40,7 @@ function fanOut(node, count = ROWS, options = {}) {
     name: "rows",
     version: 1,
     start: "split",
-    reducers: { sum: (all, more) => all + more },
+    reducers: { sum: (all, more) => all + more, last: lastWins },
     ...options,
     nodes: {
       split: (ctx) => ({
