@@ -11,7 +11,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connect, ValidationError } from "raftwork/client";
+import { connect, ValidationError, WorkflowInputConflictError } from "raftwork/client";
 // Only the type: this process loads neither the workflow nor the engine.
 import type { order } from "../support/shop-node.ts";
 
@@ -42,6 +42,7 @@ async function answerTo(method: string | undefined, url: URL): Promise<[number, 
     return started ? [201, "order taken"] : [200, "you have ordered this already"];
   } catch (error) {
     if (error instanceof ValidationError) return [422, error.issues[0]?.message ?? ""];
+    if (error instanceof WorkflowInputConflictError) return [409, "that order is for another item"];
     throw error;
   }
 }
@@ -62,6 +63,7 @@ async function visit(method: string, path: string): Promise<void> {
 
 await visit("POST", "/orders/1?item=tea");
 await visit("POST", "/orders/1?item=tea");
+await visit("POST", "/orders/1?item=coffee");
 await visit("POST", "/orders/2?item=yacht");
 
 await kill(first.node);

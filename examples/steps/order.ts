@@ -14,8 +14,14 @@
  */
 import { rm } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import { isDeepStrictEqual } from "node:util";
-import { defineWorkflow, matchesError, type RunOf, signal, WorkflowRuntime } from "raftwork";
+import {
+  defineWorkflow,
+  matchesError,
+  type RunOf,
+  signal,
+  WorkflowInputConflictError,
+  WorkflowRuntime,
+} from "raftwork";
 import { serve } from "raftwork/server";
 import { type Order, readOrders } from "../support/order-file.ts";
 import { PaymentLedger } from "../support/payment-ledger.ts";
@@ -163,26 +169,20 @@ await runtime.close();
 
 /**
  * The workflow id makes a start idempotent: a run that exists, or has ended, is found and not
- * started again.
+ * started again. A start with the same id and another order is refused.
  */
 async function start(order: Order, at: number): Promise<OrderRun | null> {
   // The orders come in one after another.
   const startDelay = Math.round((at / orders.length) * 20 * STEP_MS);
   const options = { workflowId: `order-${order.id}`, startDelay };
   try {
-    const run = await runtime.startWorkflow(processOrder, order, options);
-    if (run.started || isDeepStrictEqual(await inputOf(run), order)) return { order, run };
-    print(`Skipped order ${order.id}: it has changed since its start. Use --reset.`);
+    return { order, run: await runtime.startWorkflow(processOrder, order, options) };
   } catch (error) {
-    print(`Skipped order ${order.id}: ${String(error)}`);
+    const isChanged = error instanceof WorkflowInputConflictError;
+    const reason = isChanged ? "it has changed since its start. Use --reset." : String(error);
+    print(`Skipped order ${order.id}: ${reason}`);
+    return null;
   }
-  return null;
-}
-
-/** The first event of a run has its input. */
-async function inputOf(run: OrderRun["run"]): Promise<unknown> {
-  for await (const { value } of run.history()) return value;
-  return undefined;
 }
 
 /** Does what the shop's staff would do, and prints the order when it has ended. */

@@ -49,8 +49,7 @@ export class StartGroups {
   readonly send: SendStart = (request, bounds) =>
     new Promise((resolve, reject) => {
       // A start without a workflow id gives a new run its request id.
-      const requestId =
-        request.debounceKey === undefined ? this.#parts.ids.uuid() : request.workflowId;
+      const requestId = request.chosenId ? this.#parts.ids.uuid() : request.workflowId;
       this.#queue.push({ request, requestId, resolve, reject });
       if (!this.#isSending) this.#drain(bounds).catch(reject);
     });

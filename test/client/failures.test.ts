@@ -213,7 +213,8 @@ test("a start whose outcome is unknown names the workflow id that was generated"
   let workflowId = "";
   const { remote, settled } = scripted([
     (url, init) => {
-      ({ workflowId } = JSON.parse(init.body as string) as { workflowId: string });
+      // The node takes the request id for the workflow id of a start that has none.
+      workflowId = url.searchParams.get("requestId");
       return RESET(url, init);
     },
   ]);

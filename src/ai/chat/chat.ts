@@ -214,6 +214,8 @@ class StoredChat implements Chat {
     const run = await this.#client.startWorkflow(this.#workflow as string, input, {
       workflowId,
       attributes,
+      // The question identifies the turn. The rest of the input may differ between its requests.
+      ifRunning: "useExisting",
     });
     // Another question may have started meanwhile. The list is read first, so that none of its runs
     // is newer than the one that stays.

@@ -66,6 +66,7 @@ export interface WorkflowClient extends ScheduleCalls {
    * @throws {WorkflowAlreadyStartedError} if the id has a run, and `ifRunning` or `ifClosed`
    * forbids a new one.
    * @throws {WorkflowIdConflictError} if the id belongs to a run of another workflow.
+   * @throws {WorkflowInputConflictError} if the id was started with another input.
    * @throws {OutcomeUnknownError} if the start was not confirmed in time. Repeat it with the same
    * `workflowId`.
    *

@@ -43,14 +43,15 @@ import type { BeginOptions } from "./start-request.ts";
 export interface StartOptions extends BeginOptions {
   /**
    * Workflow id of the run. Starting the same id again returns the existing run, so the workflow
-   * runs once. This holds until the run is deleted, by default 7 days after it ends; the workflow's
-   * `retention` sets another time, or "forever".
+   * runs once, and a start with another input is refused. This holds by default until 7 days after
+   * the run ends; the workflow's `retention` sets another time, or "forever".
    * @defaultValue a new UUID
    */
   workflowId?: string | undefined;
   /**
    * What to do when a run with this id has not ended: return that run, reject the call, or
-   * terminate that run and start a new one.
+   * terminate that run and start a new one. A start that passes "useExisting" itself, here or as
+   * `ifClosed`, gets the existing run even if that has another input.
    * @defaultValue "useExisting"
    */
   ifRunning?: "useExisting" | "fail" | "terminateExisting" | undefined;

@@ -95,6 +95,16 @@ export interface StartRequest {
   readonly debounceMaxMs?: number | undefined;
   /** Identifies the debounced run instead of the workflow id, until it starts executing. */
   readonly debounceKey?: string | undefined;
+  /** Set if the caller has chosen the workflow id. */
+  readonly chosenId?: ChosenId | undefined;
+}
+
+/** The facts by which a start is compared with an earlier one of its workflow id. */
+export interface ChosenId {
+  /** The input before the schema changed it, as a payload. @defaultValue the request's input */
+  readonly sentInput?: Uint8Array | undefined;
+  /** The caller has passed "useExisting" itself. @defaultValue false */
+  readonly acceptsOtherInput?: boolean | undefined;
 }
 
 /** The run that a start has started or found. */

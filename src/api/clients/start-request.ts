@@ -9,7 +9,7 @@ import { assertWellFormed } from "../../model/base/names.ts";
 import type { QueueEntry } from "../../model/commands/command.ts";
 import type { Attribute } from "../../model/state/attribute.ts";
 import { searchableOf } from "../../model/state/attribute-checks.ts";
-import { encodeChecked } from "../../model/values/payload-codec.ts";
+import { encodeChecked, encodePayload } from "../../model/values/payload-codec.ts";
 import { type Duration, parseDuration, parseTimeLeft } from "../../util/text/duration.ts";
 import type { Metadata } from "../descriptions/description.ts";
 import { describeValue, NO_OPTIONS, oneOf, optionsObject } from "../options.ts";
@@ -178,6 +178,8 @@ export interface StartableWorkflow
 export interface NewestWorkflow {
   readonly workflow: StartableWorkflow;
   readonly input: unknown;
+  /** The caller's input as a payload, if the schema of another node has made `input` of it. */
+  readonly sentInput?: Uint8Array | undefined;
 }
 
 /** Finds workflows by their names. */
@@ -212,6 +214,8 @@ interface StartChoices {
   readonly workflowId: string | undefined;
   readonly ifRunning: StartRequest["ifRunning"];
   readonly ifClosed: StartRequest["ifClosed"];
+  /** True if the caller has passed "useExisting" for either. */
+  readonly acceptsOtherInput: boolean;
   /** Run timeout in ms; undefined to use the definition's. */
   readonly runTimeoutMs: number | undefined;
   readonly startDelayMs: number;
@@ -255,6 +259,7 @@ function parseChoices(options: StartInput, limitBytes: number, inherited?: Metad
       "terminateExisting",
     ]),
     ifClosed: ifClosedOf(options),
+    acceptsOtherInput: options.ifRunning === "useExisting" || options.ifClosed === "useExisting",
     runTimeoutMs: runTimeoutOf(runTimeout),
     startDelayMs: duration("startDelay", startDelay) ?? 0,
     timing: startTiming(options, {
@@ -274,7 +279,7 @@ function parseChoices(options: StartInput, limitBytes: number, inherited?: Metad
 }
 
 /** What a start request is built from, besides the workflow and the input. */
-interface StartParts<Signal> {
+interface StartParts<Signal> extends Pick<NewestWorkflow, "sentInput"> {
   readonly choices: StartChoices;
   readonly signal?: Signal | undefined;
   readonly payloadBytesMax: number;
@@ -295,6 +300,9 @@ export function startRequest(
   options: StartParts<SignalRequest | Promise<SignalRequest>>,
 ): StartRequest | Promise<StartRequest> {
   const { payloadBytesMax: limitBytes, signal } = options;
+  // This comes first, because a schema may change its argument.
+  if (workflow.input !== undefined && options.choices.workflowId !== undefined)
+    options = { ...options, sentInput: maybeEncoded(input) };
   const encodedInput =
     workflow.input === undefined
       ? encoded(input, "input", limitBytes)
@@ -303,6 +311,15 @@ export function startRequest(
     return requestOnceValidated(workflow, encodedInput, options);
   }
   return buildRequest(workflow, encodedInput, options as StartParts<SignalRequest>);
+}
+
+/** Returns undefined for a value that only its schema makes storable. */
+function maybeEncoded(input: unknown): Uint8Array | undefined {
+  try {
+    return encodePayload(input, { field: "input", limitBytes: Infinity });
+  } catch {
+    return undefined;
+  }
 }
 
 function validatedInput(
@@ -325,10 +342,10 @@ async function requestOnceValidated(
 function buildRequest(
   workflow: StartableWorkflow,
   input: Uint8Array,
-  { choices, signal, payloadBytesMax: limitBytes, uuid }: StartParts<SignalRequest>,
+  { choices, signal, payloadBytesMax: limitBytes, uuid, sentInput }: StartParts<SignalRequest>,
 ): StartRequest {
   const { startDelayMs, runTimeoutMs = workflow.runTimeoutMs, searchable } = choices;
-  const { attributes, memo, timing } = choices;
+  const { attributes, memo, timing, acceptsOtherInput } = choices;
   const actualBytes =
     input.length + (attributes?.length ?? 0) + (memo?.length ?? 0) + (signal?.payload.length ?? 0);
   if (actualBytes > limitBytes) {
@@ -357,6 +374,7 @@ function buildRequest(
     debounceKey: isFoundByKey ? timing.queueKey : undefined,
     place,
     signal,
+    chosenId: choices.workflowId === undefined ? undefined : { sentInput, acceptsOtherInput },
   };
 }
 

@@ -70,7 +70,7 @@ import {
   runningRecord,
 } from "../base/run-events.ts";
 import { findRun, type RunView, readHead } from "../base/run-view.ts";
-import { decideStart, mustAwaitEnd, startResult } from "../base/start-policy.ts";
+import { comparedDigest, decideStart, mustAwaitEnd, startResult } from "../base/start-policy.ts";
 import { assignAttributes, attributesOf, replaceAttributes } from "../operations/attributes.ts";
 import { inheritChildren, linkToParent, parentOf } from "../operations/children.ts";
 import {
@@ -100,6 +100,7 @@ export function applyStart(entry: Entry<RunStart>, changes: BatchChanges): Comma
   if (isRetry) forgetRequest(entry.command, changes);
   const { machineTime } = changes;
   const { outcome, runNumber, workflowId: foundId } = result;
+  const isAccepted = outcome === "started" || outcome === "existing";
   const record: RequestRecord = {
     machineTime,
     kind: "start",
@@ -107,6 +108,7 @@ export function applyStart(entry: Entry<RunStart>, changes: BatchChanges): Comma
     outcome,
     runNumber,
     workflowId: foundId,
+    inputDigest: isAccepted ? comparedDigest(entry.command) : undefined,
   };
   putRequest({ workflowId, requestId }, record, changes);
   return result;
@@ -135,7 +137,7 @@ function startOrFind(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   const { command } = entry;
   const { workflowId } = command;
   const message = firstMessage(command);
-  const { runNumber: newestNumber, runsKept } = readHead(changes, workflowId);
+  const { runNumber: newestNumber, runsKept, inputDigest } = readHead(changes, workflowId);
   const newest = newestNumber === 0 ? null : (findRun(changes, workflowId, newestNumber) ?? null);
   const takenBy = runOfMessage(message, changes);
   if (takenBy !== null) {
@@ -147,7 +149,8 @@ function startOrFind(entry: Entry<RunStart>, changes: BatchChanges): StartResult
     const runNumber = changes.runs.get(workflowId)?.runNumber ?? newestNumber;
     return startResult({ outcome: joined, runNumber }, newest);
   }
-  const decision = decideStart(command, isOverdue(newest, command, changes) ? null : newest);
+  const found = isOverdue(newest, command, changes) ? null : newest;
+  const decision = decideStart(command, found, inputDigest);
   if (decision === "replace") replace(workflowId, changes);
   if (decision === "start" || decision === "replace") {
     supersede(newest, changes);
@@ -208,6 +211,7 @@ export function startRun(
   });
   const { runNumber } = name;
   const { runsKept, chainFrom, chainStartedAt } = head;
+  const { inputDigest = head.inputDigest } = entry.command;
   changes.knownIds.add(workflowId);
   putFences(entry.command, changes);
   const { parent, searchable, forkedFrom } = entry.command;
@@ -217,7 +221,7 @@ export function startRun(
   if (searchable !== undefined) assignAttributes(run, searchable, changes);
   changes.putReadable(
     headKey(workflowId),
-    encodeHead({ runNumber, runsKept: runsKept + 1, chainFrom, chainStartedAt }),
+    encodeHead({ runNumber, runsKept: runsKept + 1, chainFrom, chainStartedAt, inputDigest }),
   );
   putRunRecord(run, changes, runId);
   changes.put(statusKey(name, { status: "running", startedAt }), NO_VALUE);
@@ -332,6 +336,7 @@ function changeVersion(
     scheduledTime,
     signal: undefined,
     update: undefined,
+    inputDigest: undefined,
     debounceKey: run.pending(START_KEY)?.debounceKey,
   };
   const command = { workflowId, runId, consumedThrough: 0, kept: [], start };

@@ -160,6 +160,8 @@ export interface RequestRecord {
   readonly answerSeq?: number | undefined;
   /** Workflow id of the run, if a start found a run with a different id than its own. */
   readonly workflowId?: string | undefined;
+  /** Digest of a start's input, with which a repeat's is compared. @defaultValue none */
+  readonly inputDigest?: Uint8Array | undefined;
 }
 
 /** The newest run of a workflow id. */
@@ -175,6 +177,11 @@ export interface WorkflowHead {
   readonly chainStartedAt?: number | undefined;
   /** True if a call, not retention, has deleted the newest run. @defaultValue false */
   readonly isNewestDeleted?: true | undefined;
+  /**
+   * Digest of the input that began the newest chain. Continuations and forks keep it.
+   * @defaultValue none: the id is generated, or was started before level 9
+   */
+  readonly inputDigest?: Uint8Array | undefined;
 }
 
 /** The state machine's clock and counters. */
@@ -357,6 +364,7 @@ export function encodeRequestRecord(record: RequestRecord): Uint8Array {
     heldBy: record.heldBy ?? null,
     isDerived: record.isDerived === true ? true : null,
     workflowId: record.workflowId ?? null,
+    inputDigest: record.inputDigest ?? null,
   }).finish(UNTIL_SAVED);
 }
 
@@ -367,6 +375,7 @@ export function decodeRequestRecord(encoded: Uint8Array): RequestRecord {
   const status = choice(RUN_STATUSES, wire.status, "RequestRecord.status");
   const heldBy = someUint64(wire.heldBy, "RequestRecord.heldBy");
   const answerSeq = someUint64(wire.answerSeq, "RequestRecord.answerSeq");
+  const inputDigest = someBytes(wire.inputDigest, "RequestRecord.inputDigest");
   return {
     machineTime: uint64(wire.machineTime, "RequestRecord.machineTime"),
     kind: choice(CALL_KINDS, wire.call, "RequestRecord.call"),
@@ -378,6 +387,7 @@ export function decodeRequestRecord(encoded: Uint8Array): RequestRecord {
     ...(flag(wire.isDerived, "RequestRecord.isDerived") ? { isDerived: true } : null),
     ...(answerSeq === null ? null : { answerSeq }),
     ...(wire.workflowId ? { workflowId: text(wire.workflowId, "RequestRecord.workflowId") } : null),
+    ...(inputDigest === null ? null : { inputDigest }),
   };
 }
 
@@ -390,6 +400,7 @@ export function encodeHead(head: WorkflowHead): Uint8Array {
     chainFrom: chainFrom ?? null,
     chainStartedAt: chainStartedAt ?? null,
     isNewestDeleted: head.isNewestDeleted ?? null,
+    inputDigest: head.inputDigest ?? null,
   }).finish(UNTIL_SAVED);
 }
 
@@ -398,12 +409,14 @@ export function decodeHead(encoded: Uint8Array): WorkflowHead {
   const wire = decodeWith("WorkflowHead", () => raftwork.WorkflowHead.decode(encoded));
   const chainFrom = someUint64(wire.chainFrom, "WorkflowHead.chainFrom");
   const chainStartedAt = someUint64(wire.chainStartedAt, "WorkflowHead.chainStartedAt");
+  const inputDigest = someBytes(wire.inputDigest, "WorkflowHead.inputDigest");
   return {
     runNumber: uint64(wire.runNumber, "WorkflowHead.runNumber"),
     runsKept: uint64(wire.runsKept, "WorkflowHead.runsKept"),
     ...(chainFrom === null ? null : { chainFrom }),
     ...(chainStartedAt === null ? null : { chainStartedAt }),
     ...(wire.isNewestDeleted ? { isNewestDeleted: true } : null),
+    ...(inputDigest === null ? null : { inputDigest }),
   };
 }
 

@@ -23,6 +23,7 @@ import {
 } from "../../http-api/start-body.ts";
 import { assertWellFormed, CANCEL_NAME, nameProblem } from "../../model/base/names.ts";
 import { parseJson } from "../../util/text/json-text.ts";
+import { isGeneratedId } from "./generated-ids.ts";
 import type { TakenRow } from "./inbox-table.ts";
 
 /** What a request has in its query and its headers. */
@@ -203,7 +204,7 @@ async function validStart(
   const { payloadBytesMax } = leader.group.callContext.parts;
   const { options } = call;
   const choices = startChoices(options, payloadBytesMax);
-  const { workflow, input } = await leader.workflows.newestOf(
+  const { workflow, input, sentInput } = await leader.workflows.newestOf(
     call.workflow,
     call.input,
     options.version,
@@ -211,12 +212,14 @@ async function validStart(
   const signal = options.signal && (await validSignal(options.signal, workflow, leader));
   // The delay counts from the insert.
   const startDelayMs = Math.ceil(choices.startDelayMs - Math.max(0, row.ageMs));
-  const uuid = (): string => row.requestId;
+  const { workflowId } = choices;
+  const chosen = workflowId === undefined || isGeneratedId(workflowId) ? undefined : workflowId;
   return startRequest(workflow, input, {
-    choices: { ...choices, startDelayMs },
+    choices: { ...choices, workflowId: chosen, startDelayMs },
     signal,
     payloadBytesMax,
-    uuid,
+    uuid: () => workflowId ?? row.requestId,
+    sentInput,
   });
 }
 

@@ -7,7 +7,6 @@
  * does, because a statement that follows a rollback commits by itself. So an asynchronous schema
  * answers after the insert. The leader validates every row again.
  */
-import { randomUUID } from "node:crypto";
 import { type BulkStart, checkedItem, checkedStarts } from "../../api/clients/bulk-start.ts";
 import type { KnownName, Named } from "../../api/clients/client.ts";
 import { type SignalInput, signalRequest } from "../../api/clients/message-requests.ts";
@@ -50,6 +49,7 @@ import { isThenable } from "../../util/base/thenable.ts";
 import { type ByteSize, bytesOf } from "../../util/text/byte-text.ts";
 import { checkSchema, checkUrlSchema, quoted, urlOfPool } from "../database/schema.ts";
 import { checkKeys } from "../postgres-log.ts";
+import { generateId } from "./generated-ids.ts";
 
 /** Options of `inbox`. */
 export interface InboxOptions {
@@ -395,7 +395,7 @@ function startRow(
     retentionMs: null,
   };
   const checks = { call: "startWorkflow.signal", workflowName: name, definition, limitBytes };
-  const workflowId = choices.workflowId ?? (debounce ? "" : randomUUID());
+  const workflowId = choices.workflowId ?? (debounce ? "" : generateId());
   const parts = { choices, payloadBytesMax: limitBytes, uuid: () => workflowId };
   const start = (valid: SignalRequest | undefined) =>
     startRequest(checked, input, { ...parts, signal: valid });

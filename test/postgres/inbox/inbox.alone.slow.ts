@@ -40,6 +40,19 @@ describe("a committed row", () => {
     expect((await runtime.listRuns()).runs).toMatchObject([{ workflowId: "commit" }]);
   });
 
+  test("fails if its id was started with another input, which an id of the writer's never records", async () => {
+    const { open, jobs, pool, insert, expectLeft } = deployment();
+    const runtime = await open([echo]);
+    await runtime.runWorkflow(echo, { cents: 10, order: 7 }, { workflowId: "refund" });
+    await insert("refund", { workflow: "echo", input: { order: 7, cents: 10 } });
+    const { workflowId } = await jobs.startWorkflow(pool, echo, 1);
+    await expectLeft();
+    await jobs.startWorkflow(pool, echo, 25, { workflowId: "refund", ifClosed: "useExisting" });
+    await jobs.startWorkflow(pool, echo, 25, { workflowId: "refund" });
+    await expectLeft("refund refused ERR_WORKFLOW_INPUT_CONFLICT");
+    expect(await runtime.runWorkflow(echo, 2, { workflowId })).toBe(1);
+  });
+
   test("is delivered although a later one has committed first", async () => {
     const { open, jobs, pool, expectLeft, result } = deployment();
     await open([echo]);

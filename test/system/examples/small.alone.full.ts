@@ -245,6 +245,7 @@ test("a web server that is no member takes orders, also while the node restarts"
   expect((await example("clusters/web-shop.ts")).trim().split("\n")).toEqual([
     "POST /orders/1?item=tea: 201 order taken",
     "POST /orders/1?item=tea: 200 you have ordered this already",
+    "POST /orders/1?item=coffee: 409 that order is for another item",
     "POST /orders/2?item=yacht: 422 we sell tea and coffee",
     "the node is killed",
     "POST /orders/3?item=coffee: 201 order taken",

@@ -10,6 +10,7 @@ import {
   ValidationError,
   WorkflowAlreadyStartedError,
   WorkflowIdConflictError,
+  WorkflowInputConflictError,
   WorkflowNotFoundError,
 } from "../../../errors/index.ts";
 import type { CommandResult } from "../../../machine/base/effects.ts";
@@ -36,6 +37,7 @@ export function remoteError(failure: Failure): Error {
  * refusal.
  * @throws {WorkflowAlreadyStartedError}
  * @throws {WorkflowIdConflictError}
+ * @throws {WorkflowInputConflictError}
  * @throws {HistoryLimitError}
  * @throws {RunEndedError}
  */
@@ -63,6 +65,8 @@ export function startAnswer(
         existing: existing === null ? "another workflow" : named(existing),
         asked: `${named(request)}; all workflows share their ids, so put the workflow's name in the id`,
       });
+    case "otherInput":
+      throw new WorkflowInputConflictError({ workflowId });
     case "notFound":
     case "stale":
       throw new WorkflowNotFoundError({ workflowId, runNumber: null });

@@ -1,7 +1,6 @@
 /**
  * Warns of a start that had no effect, although its options show that the caller expected a run.
- * Inputs are not compared: that of a repeated request may have a new timestamp, and that of a new
- * job may be the same id.
+ * A start with another input is refused instead, but a new job may well have the same input.
  */
 import type { StartDroppedEffect } from "../../../machine/base/effects.ts";
 import { type Logger, OnceWarnings } from "../../../util/base/logger.ts";

@@ -56,6 +56,8 @@ function startAll(call: StartsCall): Promise<StartsAnswer["results"]> {
     const client = key ? shared.forRequest(requestIdOf(SINGLE, {}, key), key) : shared;
     const { workflow, input, options } = decodeStart(sent, view.isExact);
     options.callTimeout = callTimeout;
+    // The caller has chosen its key, so the id that is made of it counts as chosen too.
+    if (key && requestId === undefined && !options.debounce) options.workflowId ??= key;
     const { workflowId, runNumber, started } = await client.startWith(workflow, input, options);
     return { workflowId, runNumber: runNumber ?? 0, started };
   };

@@ -124,8 +124,9 @@ describeModes(
       test(name, async () => {
         const { logger, dropped } = logged();
         await using runtime = await openIn(mode, [workflow], { logger });
-        for (const text of ["a", "b", "c"]) {
-          expect(await runtime.runWorkflow(workflow, text, options)).toBe("a");
+        for (const started of [true, false, false]) {
+          const run = await runtime.startWorkflow(workflow, "a", options);
+          expect([run.started, await run.waitForCompletion()]).toEqual([started, "a"]);
           await runtime.sleep(200);
         }
         await runtime.restart();
@@ -172,13 +173,13 @@ describeModes(
 test.each(["a workflow", "the inbox"])("a dropped start from %s warns", async (way) => {
   const { logger, dropped } = logged();
   const sender = defineWorkflow({ name: "sender", version: 1 }, async (ctx) => {
-    await ctx.startWorkflow(job, "b", replacing);
+    await ctx.startWorkflow(job, "a", replacing);
   });
   await using runtime = await TestRuntime.open({ workflows: [job, sender], logger });
   await runtime.runWorkflow(job, "a", replacing);
   const rows = await TestInbox.open(runtime);
   if (way === "a workflow") await runtime.runWorkflow(sender);
-  else await inbox().startWorkflow(rows, job, "b", replacing);
+  else await inbox().startWorkflow(rows, job, "a", replacing);
   await rows.deliver();
   expect(dropped()).toEqual(ENDED);
 });

@@ -186,13 +186,13 @@ describeModes(CALL_MODES, (mode, test) => {
   test("a plain start and a signal that the clean-up awaits do not wait", async () => {
     await using runtime = await ending(8000);
     for (const options of [ada, { ...ada, signal: { name: "tidied" } }])
-      expect(await runtime.startWorkflow(inbox, 1, options)).toMatchObject(SAME);
+      expect(await runtime.startWorkflow(inbox, 8000, options)).toMatchObject(SAME);
     expect(runtime.warnings()).toEqual([]);
   });
 
   test("a start from a workflow does not wait, and one from another run's step does", async () => {
     const other = defineWorkflow({ name: "other", version: 1 }, async (ctx) => [
-      (await ctx.startWorkflow(inbox, 1, anew)).runNumber,
+      (await ctx.startWorkflow(inbox, 5000, anew)).runNumber,
       await ctx.step(
         "start",
         async ({ client }) => (await client.startWorkflow(inbox, 1, anew)).runNumber,

@@ -90,7 +90,7 @@ describeModes(MODES, (mode, test) => {
           ({ code }: { code: string }) =>
             code === "ERR_WORKFLOW_ALREADY_STARTED" ? "rejects" : code,
         );
-      const good = runtime.startWorkflow(echo, 2, { workflowId: "good", ifClosed });
+      const good = runtime.startWorkflow(echo, 1, { workflowId: "good", ifClosed });
       expect(await outcome(good)).toBe(afterSuccess);
       const bad = runtime.startWorkflow(failing, undefined, { workflowId: "bad", ifClosed });
       expect(await outcome(bad)).toBe(afterFailure);
