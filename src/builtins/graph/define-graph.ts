@@ -133,6 +133,7 @@ function inputSchema(
 ): StandardSchemaV1<AnyGraphInput, CheckedInput> & GraphSchema {
   return {
     given: (stored) => givenInput(stored, plan),
+    stateSchema: schema,
     "~standard": {
       version: 1,
       vendor: GRAPH_VENDOR,

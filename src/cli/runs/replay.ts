@@ -17,6 +17,7 @@ import { isBuiltIn, isGraph } from "../../model/base/names.ts";
 import { decodeFailureHandler } from "../../model/commands/fields/failure-handler.ts";
 import type { RunEvent } from "../../model/runs/history-event.ts";
 import { decodePayload } from "../../model/values/payload-codec.ts";
+import { DEFAULT_ADVICE, missingDefaults } from "../../testing/input-defaults.ts";
 import { checkStart, openReplay } from "../../testing/replay-history.ts";
 import { asTerminalText } from "../../util/text/terminal-text.ts";
 import { EXIT } from "../base/command-error.ts";
@@ -74,7 +75,7 @@ export async function* replayAll(
   const isSkipped = (name: string): boolean =>
     skipUnknown === true && registry.newest(name) === undefined;
   for await (const run of runs) {
-    const { workflowId, workflowName, workflowVersion } = checkStart(run.events);
+    const { workflowId, workflowName, workflowVersion, input } = checkStart(run.events);
     if (isBuiltIn(workflowName) || isSkipped(workflowName)) continue;
     const { runNumber, file } = run;
     const name = { workflowId, runNumber, workflowName, workflowVersion, ...(file && { file }) };
@@ -84,13 +85,23 @@ export async function* replayAll(
     } else {
       const replayed = openReplay(definition, run.events, runNumber ?? 1, run.suspendedThrough);
       const judged = verdictOf(replayed, run, isGraph(definition));
-      const verdict = await judged.finally(() => replayed.close());
+      const ofCode = await judged.finally(() => replayed.close());
+      const verdict = withMissing(ofCode, await missingDefaults(definition, input));
       const isOpen = runNumber !== null && verdict.outcome !== "blocked";
       const reason = isOpen ? missingLater(run.events, registry, isSkipped) : null;
       const location = locationOf(verdict.location);
       yield { ...name, ...(reason === null ? { ...verdict, location } : lacking(reason)) };
     }
   }
+}
+
+/** Adds the fields that the run's input lacks, which may also be why its code fails. */
+function withMissing(verdict: Verdict, paths: readonly string[]): Verdict {
+  if (paths.length === 0) return verdict;
+  const fields = paths.map((path) => `input${path}`).join(", ");
+  const reason = `the run lacks ${fields}, which the schema adds only to new runs; ${DEFAULT_ADVICE}`;
+  if (verdict.outcome === "same") return { ...verdict, outcome: "diverges", reason };
+  return { ...verdict, reason: `${verdict.reason}; ${reason}` };
 }
 
 function lacking(reason: string): Verdict {

@@ -1,4 +1,5 @@
 /** Turns the input that a graph's history has back into the form in which a caller gives it. */
+import type { StandardSchemaV1 } from "../../../api/values/standard-schema.ts";
 import type { AnyNextNode, GraphInput } from "../../../api/workflows/graph.ts";
 import type { GraphPlan } from "../graph-plan.ts";
 import { type Change, changed, isPlain } from "./graph-state.ts";
@@ -9,6 +10,8 @@ type Given = GraphInput<unknown, Record<string, unknown>>;
 /** What the input schema of a graph has besides its validation. */
 export interface GraphSchema {
   readonly given: (stored: unknown) => Given | undefined;
+  /** The graph's `initialState`. */
+  readonly stateSchema: StandardSchemaV1 | undefined;
 }
 
 /**
