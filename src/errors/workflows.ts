@@ -306,6 +306,57 @@ export class NonDeterministicCallError extends RaftworkError {
 }
 
 /**
+ * The workflow function ends without awaiting work that it has started. The run is blocked; it has
+ * not failed.
+ */
+export class UnawaitedWorkError extends RaftworkError {
+  readonly code = "ERR_UNAWAITED_WORK";
+  readonly retryable = false;
+
+  constructor(found: {
+    workflowName: string;
+    keys: readonly string[];
+    /** File, line and column of a call that started the work. */
+    location: string | null;
+    /** Set if the work is that of children. */
+    child: { continues: boolean } | null;
+  }) {
+    const { workflowName, keys, location, child } = found;
+    const more = keys.length > 1 ? ` and ${keys.length - 1} more` : "";
+    const kept = child?.continues
+      ? ", or keepOnContinueAsNew: true to pass it to the next run"
+      : "";
+    super(
+      `Workflow ${JSON.stringify(workflowName)} ends without awaiting ${keys[0]}${more}` +
+        `${location === null ? "" : `, called at ${location}`}: ` +
+        "await every call, with await Promise.all(items.map(async …)) instead of forEach" +
+        (child === null
+          ? ""
+          : `. If the child is not to be awaited, give it parentClosePolicy: "abandon" to let it finish, or "cancel" to end it with this run${kept}`),
+    );
+  }
+}
+
+/**
+ * The workflow function waits for a signal while an earlier wait for it is open, which would take
+ * the signal. The run is blocked; it has not failed.
+ */
+export class SecondWaitError extends RaftworkError {
+  readonly code = "ERR_SECOND_WAIT";
+  readonly retryable = false;
+
+  constructor(found: { workflowName: string; signalName: string; location: string | null }) {
+    const name = JSON.stringify(found.signalName);
+    super(
+      `Workflow ${JSON.stringify(found.workflowName)} waits for signal ${name}` +
+        `${found.location === null ? "" : ` at ${found.location}`}, but an earlier wait is still open and would take it. ` +
+        `If that one has lost a race, race ctx.waitForSignal(${name}).then(…) instead of an async function or a scope around it. ` +
+        "If both waits are meant, put each into a ctx.scope() of its own",
+    );
+  }
+}
+
+/**
  * The run took this node down earlier: one of its turns did not return, or the process died while
  * replaying it. The run is blocked on this node until `retry()` is called on its handle; it has not
  * failed.

@@ -183,10 +183,12 @@ function floatingCall(source: Source, call: Node): string | undefined {
   const declared = parent?.type === "VariableDeclarator" && parent.parent?.kind === "const";
   if ([call, ...(declared ? usesOf(source, child(parent, "id")) : [])].some(isCondition))
     return `The promise of this \`${method}\` is used as a condition, which always holds. Await it.`;
-  const isDropped =
-    parent?.type === "ExpressionStatement" ||
-    (parent?.params !== undefined && nameOf(child(parent.parent, "callee")) === "forEach");
-  if (!isDropped) return undefined;
+  let around = parent;
+  while (around && around.params === undefined) around = around.parent;
+  const isInForEach = nameOf(child(around?.parent, "callee")) === "forEach";
+  if (isInForEach && (around === parent || parent?.type === "AwaitExpression"))
+    return `\`forEach\` does not wait for this \`${method}\`. Use \`for … of\`, or \`ctx.map\`.`;
+  if (parent?.type !== "ExpressionStatement") return undefined;
   return `The function does not wait for this \`${method}\`. Await it, return it or keep its promise.`;
 }
 

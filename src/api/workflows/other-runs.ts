@@ -21,11 +21,12 @@ export interface ChildOptions extends Omit<InnerStartOptions, "ifRunning" | "ifC
   /** What to do when the last run with this id has ended. @defaultValue "startNew" */
   ifClosed?: "startNew" | "startNewIfFailed" | "fail" | undefined;
   /**
-   * What happens to the child if this run ends first: it is terminated, is cancelled, or keeps
-   * running.
-   * @defaultValue "terminate"
+   * What happens to the child if this run ends first: it is cancelled, is terminated, or keeps
+   * running. Without this option, a function that returns and seems to have forgotten the child is
+   * blocked.
+   * @defaultValue "cancel"
    */
-  parentClosePolicy?: "terminate" | "cancel" | "abandon" | undefined;
+  parentClosePolicy?: "cancel" | "terminate" | "abandon" | undefined;
   /**
    * Whether the next run inherits the child when this run continues as new. `parentClosePolicy`
    * then applies when the last run ends.
@@ -116,7 +117,7 @@ export interface RunCalls {
   readonly parent: ParentRun | null;
   /**
    * Starts a child run, and returns a handle on it once it has been started. By default the child
-   * is terminated if this run ends first, so wait for it or set `parentClosePolicy`.
+   * is cancelled if this run ends first, so wait for it or set `parentClosePolicy`.
    * @throws {WorkflowAlreadyStartedError} if a run with this id exists and `ifRunning` or
    * `ifClosed` forbids a new one.
    * @throws {WorkflowIdConflictError} if the id belongs to a run of another workflow.

@@ -236,6 +236,7 @@ export class Delivery {
       else pending.settle(command.outcome, observer);
       if (pending.scope.item !== null && pending.isRejected)
         pending.scope.failed(this.#executor.consumedThrough);
+      this.#executor.workWatch?.settled(pending);
     } catch (error) {
       this.#executor.block(error);
     }

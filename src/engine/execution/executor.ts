@@ -28,10 +28,12 @@ import type { RunGuard } from "./base/run-guard.ts";
 import { RunPause } from "./base/run-pause.ts";
 import type { RunProgress } from "./base/run-progress.ts";
 import type { TurnTaker } from "./base/turn-queue.ts";
+import { captureCallSite, describeCallSite } from "./checks/call-site.ts";
 import { divergenceError, nonDurableAwaitError } from "./checks/divergence.ts";
 import { isCheckedFromStart, RunChecks } from "./checks/run-checks.ts";
 import { Patches } from "./code-changes/patches.ts";
 import type { ContextHost } from "./context/context-host.ts";
+import { WorkWatch } from "./context/dropped-work.ts";
 import { Queries } from "./context/queries.ts";
 import { Continuation } from "./context/run-ending.ts";
 import {
@@ -56,6 +58,9 @@ import { intercepted } from "./operations/step-interceptors.ts";
 import type { StepOptionsReader } from "./operations/step-options.ts";
 import { WORK_KINDS } from "./operations/work-kinds.ts";
 import { callAside, StepReaders } from "./variables/step-readers.ts";
+
+/** Enough frames to reach the user's line from the deepest caller of `locateCall`. */
+const CALL_FRAMES = 10;
 
 /**
  * One run on one node. Other files change it only through methods. Its parts do not know this
@@ -87,6 +92,7 @@ export class RunExecutor implements TurnTaker, ContextHost {
   #conditions: Conditions | null = null;
   #patches: Patches | null = null;
   #stepReaders: StepReaders | null = null;
+  #workWatch: WorkWatch | null = null;
   #observer: RunObserver | null;
   #state: ExecutorState = "idle";
   /**
@@ -108,6 +114,8 @@ export class RunExecutor implements TurnTaker, ContextHost {
    */
   #watchId = 0;
   #blockedBy: Error | null = null;
+  /** The error of `blockAfterTurn`. */
+  #mistake: Error | null = null;
   /**
    * The value of `isLive` when the executor was dropped; null until then. It decides whether steps
    * that are still running may log.
@@ -161,6 +169,15 @@ export class RunExecutor implements TurnTaker, ContextHost {
 
   useStepReaders(): StepReaders {
     return (this.#stepReaders ??= new StepReaders());
+  }
+
+  /** Null until the function waits for something or starts a child. */
+  get workWatch(): WorkWatch | null {
+    return this.#workWatch;
+  }
+
+  useWorkWatch(): WorkWatch {
+    return (this.#workWatch ??= new WorkWatch(this));
   }
 
   /** Null while there is nothing to check (run-observer.ts). */
@@ -246,9 +263,7 @@ export class RunExecutor implements TurnTaker, ContextHost {
   /** Closes the executor because the run has ended. `last` is its last event. */
   close(status: string, last?: RunEvent): void {
     if (this.#state === "closed") return;
-    // A termination may cut a clean-up short, which is worth a warning in any run.
-    const observer = status === "terminated" ? this.useObserver() : this.#observer;
-    if (last !== undefined) observer?.closed(last);
+    if (last !== undefined) this.#observer?.closed(last);
     this.#closedStatus = status;
     this.#halt("closed");
   }
@@ -273,6 +288,7 @@ export class RunExecutor implements TurnTaker, ContextHost {
     this.call.throws?.maybeBlock();
     if (this.#state !== "ready") return;
     this.#state = "turn";
+    this.operations.turnStarted();
     this.#observer?.turnStarted();
     if (this.#evaluated !== null) return this.#settleCondition(this.#evaluated);
     if (this.#kept !== null) return this.#deliverKept(this.#kept);
@@ -300,6 +316,7 @@ export class RunExecutor implements TurnTaker, ContextHost {
     this.#state = "evaluating";
     if (this.#conditions !== null) this.#evaluateConditions(this.#conditions);
     this.#observer?.turnEnded();
+    if (this.#mistake !== null) this.block(this.#mistake);
     if (this.#evaluated === null && this.call.fork !== null && !isHalted(this.#state))
       this.#kept = this.call.fork.take();
     // The calls above may have halted this executor: predicates are user code, and a failed check
@@ -342,6 +359,16 @@ export class RunExecutor implements TurnTaker, ContextHost {
     }
     const where = outsideOfTurn(this, this.#closedStatus);
     if (where !== null) throw new ContextMisuseError({ call, where });
+  }
+
+  /**
+   * Captures the stack of the context call in progress. Returns a function that names the user's
+   * line in it, because formatting a stack costs more than capturing it.
+   */
+  locateCall(): () => string | null {
+    // oxlint-disable-next-line typescript/unbound-method -- not called: only marks where the stack starts
+    const site = captureCallSite(this.locateCall, CALL_FRAMES);
+    return () => describeCallSite(site);
   }
 
   /**
@@ -418,6 +445,7 @@ export class RunExecutor implements TurnTaker, ContextHost {
     this.operations.add(operation);
     this.call.fork?.created(operation);
     if (isRacing) this.useObserver().waitStarted(operation);
+    (isRacing ? this.useWorkWatch() : this.#workWatch)?.created(operation);
     if (isRacing && this.call.rules.reachesLastHandlers) this.continuation.waitStarted();
     if (this.#state === "waitingForKey") this.#wake();
     return operation;
@@ -462,6 +490,14 @@ export class RunExecutor implements TurnTaker, ContextHost {
     this.#blockedBy = error instanceof Error ? error : new Error(String(error));
     this.#halt("blocked");
     this.owner.blocked(this, this.#blockedBy);
+  }
+
+  /**
+   * Blocks the run once this turn has drained, before the leader acts on it. The calls of a blocked
+   * run throw, so a loop that catches every error would otherwise never end.
+   */
+  blockAfterTurn(error: Error): void {
+    this.#mistake ??= error;
   }
 
   /** Builds the error for the event `seq`, whose operation `key` the function has not created. */

@@ -29,6 +29,7 @@ import { decodePayload, payloadLimit } from "../../model/values/payload-codec.ts
 import { OpenThrows } from "./code-changes/open-throws.ts";
 import { RunAttributes } from "./context/attributes.ts";
 import type { RunMetadata } from "./context/context-host.ts";
+import { findDroppedWork } from "./context/dropped-work.ts";
 import { GraphSupport } from "./context/graph-support.ts";
 import { RunContext } from "./context/run-context.ts";
 import {
@@ -385,6 +386,9 @@ export class FunctionExecution {
     // add to it.
     const isEncodedNow = end.type === "threw" || !this.rules.encodesResultLast;
     const isContinuing = this.#executor.continuation.next !== null;
+    const dropped =
+      end.type === "returned" || isContinuing ? findDroppedWork(this.#executor) : null;
+    if (dropped !== null) this.#executor.blockAfterTurn(dropped);
     const encodedEnd = isEncodedNow && !isContinuing ? this.#encode(end) : null;
     const causes = { ...this.#causes, end, encodedEnd };
     if (this.#state.type !== "running") this.#record(causes);

@@ -16,6 +16,7 @@
  */
 
 import { isChildKey } from "../../model/base/operation-key.ts";
+import { rulesOf } from "../../model/base/replay-rules.ts";
 import {
   type ChildAdopt,
   type Command,
@@ -31,7 +32,7 @@ import type { MachineRun } from "../base/active-runs.ts";
 import { linksOf, needsRecall } from "../base/archive.ts";
 import { APPLIED, type BatchChanges, NOT_PENDING, NOT_REACHED } from "../base/batch-changes.ts";
 import type { ActiveRun, CommandResult, PendingOperation } from "../base/effects.ts";
-import { entryOf } from "../base/run-events.ts";
+import { activeStart, entryOf } from "../base/run-events.ts";
 import { findRun, findTargetRun, type RunView, readHead, recordsOf } from "../base/run-view.ts";
 import { isByParent, moveChild, parentOf, settleChild } from "../operations/children.ts";
 import { awaitChild } from "../operations/operations.ts";
@@ -59,7 +60,8 @@ export function isResumeCancelled(run: ActiveRun, { resume, restart }: ChildAdop
 }
 
 /**
- * Resolves a placeholder. The result "notReached" makes the leader propose again once the child has
+ * Resolves a placeholder, or gives a child that the run already has the policy that deployed code
+ * names. The result "notReached" makes the leader propose again once the child has
  * ended. That is the result if:
  * - the child runs, but its former parent still waits for it, or has cancelled it and it must clean
  *   up before its restart;
@@ -73,6 +75,13 @@ export function adoptChild(
 ): CommandResult {
   const { key, child, restart, resume } = command;
   const placeholder = run.pending(key);
+  if (
+    placeholder?.child !== undefined &&
+    rulesOf(activeStart(run, changes).rules).cancelsChildren
+  ) {
+    awaitChild(run, { key, child: { ...placeholder.child, policy: child.policy } }, changes);
+    return APPLIED;
+  }
   if (placeholder === undefined || !isUnadopted(placeholder)) return NOT_PENDING;
   const first = findChild(run, command, changes) ?? findRemainingFork(run, command, changes);
   const found = repairOf(first, run, changes);

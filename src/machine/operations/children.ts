@@ -211,6 +211,17 @@ function closingCall(
   };
 }
 
+/**
+ * True if the active run of a workflow id is a child that is being closed, because its parent has
+ * ended. It may take a while to clean up.
+ */
+export function isBeingClosed(workflowId: string, changes: BatchChanges): boolean {
+  const child = changes.runs.get(workflowId);
+  const link = child?.is("hasParent") ? parentOf(child, changes) : undefined;
+  if (link === undefined || changes.runs.get(link.workflowId)?.hasRunId(link.runId)) return false;
+  return child?.cancelRequested === true || changes.get(outboxKey(link, link.key)) !== undefined;
+}
+
 /** Reason of the Cancel that a child is sent when the scope of its start is cancelled. */
 export function cancelledWith(parentId: string): string {
   return `cancelled with ${parentId}`;

@@ -5,7 +5,7 @@
 import { types } from "node:util";
 import { optionsObject } from "../../../api/options.ts";
 import type { SignalHandler } from "../../../api/workflows/context.ts";
-import { InvalidArgumentError } from "../../../errors/index.ts";
+import { InvalidArgumentError, SecondWaitError } from "../../../errors/index.ts";
 import { assertWellFormed, SCHEDULE_WORKFLOW } from "../../../model/base/names.ts";
 import type { Signal, TimerSet, Update } from "../../../model/commands/command.ts";
 import { decodePayload } from "../../../model/values/payload-codec.ts";
@@ -14,11 +14,13 @@ import type { EventPosition, ReceivedSignal } from "../messages/signals.ts";
 import { callHandler, messagesOf } from "../messages/unhandled.ts";
 import { NEVER, Operation, type OperationWork } from "../operations/operation.ts";
 import {
+  hasListener,
+  isAwaited,
   suppressUnhandled,
   trackUnder,
   whenObservedAgain,
 } from "../operations/promise-listeners.ts";
-import { countedAs, type Scope } from "../operations/scope.ts";
+import { countedAs, handlersAround, type Scope } from "../operations/scope.ts";
 import type { ContextHost } from "./context-host.ts";
 import {
   assertFunction,
@@ -56,7 +58,7 @@ export function waitForCondition(
     const answer = executor.evaluate(predicate);
     if (answer.type !== "open") {
       scope.count("condition");
-      executor.observer?.waitStarted(null);
+      executor.useWorkWatch().created(null);
       const settled =
         answer.type === "holds"
           ? Promise.resolve(true)
@@ -109,6 +111,11 @@ export function waitForSignal<P>(
   const work = waitWork(executor, "ctx.waitForSignal", options);
   const { signals } = executor;
   signals.checkWait(name);
+  if (isSecondWait(calls, name)) {
+    const location = executor.locateCall()();
+    const { workflowName } = executor.run;
+    executor.blockAfterTurn(new SecondWaitError({ workflowName, signalName: name, location }));
+  }
   const base = countedAs("signal", name);
   const isEarly = !executor.call.rules.tracksAllRaces;
   const buffered = isEarly && scope.cancelledBy === null ? signals.take(name) : undefined;
@@ -138,6 +145,24 @@ export function waitForSignal<P>(
     });
   }
   return operation.promise as Promise<P | undefined>;
+}
+
+/**
+ * True if an earlier wait would take the signal that a new one is meant to get. It has probably
+ * lost a race from inside an `async` function, which the function's listener on it hides.
+ */
+function isSecondWait({ executor, scope }: ScopeOperations, name: string): boolean {
+  const earlier = executor.call.rules.blocksSecondWait
+    ? executor.signals.lastWait(name)
+    : undefined;
+  // Waits of one turn belong together, and one that nothing awaits yet has been in no race.
+  if (earlier === undefined || earlier.turnSeq === executor.consumedThrough) return false;
+  if (!isAwaited(earlier.promise) || scope.cancelledBy !== null) return false;
+  // Two calls of a handler may each wait on the function's context.
+  if (earlier.scope === scope) return executor.signals.running < 2 || handlersAround(scope) > 0;
+  const own = new Set(scope.chain());
+  const hasLost = (one: Scope): boolean => one.result !== null && !hasListener(one.result);
+  return [...earlier.scope.chain()].some((one) => !own.has(one) && hasLost(one));
 }
 
 /**
@@ -171,11 +196,6 @@ export function deliverMessage(
   if (wait === null) return;
   const { name, payload, keepId } = message;
   settleWait(executor, wait, { name, payload, keepId, ...place });
-  if (!executor.signals.hasLaterWait(message.name, wait)) return;
-  executor.logger.warn(
-    { key: wait.key },
-    "a signal went to an earlier wait while a later one is open; if the earlier one lost a race, end it with a timeout or a scope",
-  );
 }
 
 function settleWait(

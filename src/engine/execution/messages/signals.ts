@@ -353,13 +353,9 @@ export class Signals {
     return { wait: nextWait(box) as Operation, signal };
   }
 
-  /**
-   * True if a newer wait for this name, from a later turn, is open too. `wait` has then probably
-   * taken a signal that was meant for it.
-   */
-  hasLaterWait(name: string, { calledAfterSeq }: Operation): boolean {
-    const last = this.#boxes.get(name)?.waits.at(-1);
-    return last !== undefined && last.calledAfterSeq > calledAfterSeq && hasListener(last.promise);
+  /** Returns the newest pending wait for a name. */
+  lastWait(name: string): Operation | undefined {
+    return this.#boxes.get(name)?.waits.at(-1);
   }
 
   /** @throws {InvalidArgumentError} when the name has a handler. */

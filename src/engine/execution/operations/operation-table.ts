@@ -91,6 +91,8 @@ export class OperationTable {
    * each only once.
    */
   #trackedCount = 0;
+  /** How many entries of `#created` come from earlier turns, such as that before a condition's. */
+  #earlierCount = 0;
   /**
    * The pending operations that were created since `trackPending` was called; null before its first
    * call.
@@ -176,6 +178,15 @@ export class OperationTable {
   offer(operation: Operation): void {
     if (this.#created === null) this.#created = [operation];
     else this.#created.push(operation);
+  }
+
+  turnStarted(): void {
+    this.#earlierCount = this.#created?.length ?? 0;
+  }
+
+  /** Returns the operations that this turn has added. No leader has begun them. */
+  createdInTurn(): Operation[] {
+    return this.#created?.slice(this.#earlierCount) ?? [];
   }
 
   /** True when the function has created this key, whether or not it is settled. */

@@ -59,6 +59,10 @@ class Listeners {
     return this.isUsed && this.hasListener;
   }
 
+  get isCombined(): boolean {
+    return this.#combined > 0 || this.derived?.some(({ isCombined }) => isCombined) === true;
+  }
+
   read(): void {
     this.#listens();
     this.#reads += 1;
@@ -144,6 +148,11 @@ export function suppressUnhandled<P extends Promise<unknown>>(
 /** True if a tracked promise has never had a listener. */
 export function isUnused(promise: Promise<unknown>): boolean {
   return known.get(promise)?.isUsed === false;
+}
+
+/** True if a tracked promise has been passed to `Promise.race` or another combinator. */
+export function isCombined(promise: Promise<unknown>): boolean {
+  return known.get(promise)?.isCombined === true;
 }
 
 /** True if a promise has a listener that its result can still reach. */

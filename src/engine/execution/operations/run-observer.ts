@@ -44,11 +44,7 @@ export interface RunObserver {
   received(value: unknown, source: string, bytes: number): void;
   /** The operation is about to be settled with its committed outcome. */
   committed(operation: Operation, outcome: Outcome): void;
-  /** The function has started a wait. It is null for a condition that holds at once. */
-  waitStarted(wait: Operation | null): void;
-  /** The function has started a child without choosing what the run's end does to it. */
-  childStarted(key: string): void;
-  childAwaited(key: string): void;
+  waitStarted(wait: Operation): void;
   /** The timeout of a scope is about to cancel it. */
   scopeTimedOut(scope: Scope): void;
   scopeEnded(scope: Scope): void;

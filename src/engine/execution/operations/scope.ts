@@ -95,6 +95,8 @@ export class Scope {
    * cancellation, even if its function returns.
    */
   hasLateResult = false;
+  /** The promise that `ctx.scope` has returned, which shows whether the scope has lost a race. */
+  result: Promise<unknown> | null = null;
   /**
    * The innermost `Item` around this scope, if any. A clean-up scope inherits none, because a
    * failure anywhere may have caused it.

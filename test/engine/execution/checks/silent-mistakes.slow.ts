@@ -12,13 +12,6 @@ type Row = ReturnType<typeof newRow>;
 type Bodies = Record<string, (ctx: Context, input: Row) => Promise<unknown>>;
 
 const child = defineWorkflow({ name: "child", version: 1 }, async (ctx) => ctx.sleep("1h"));
-const tidy = defineWorkflow({ name: "tidy", version: 1 }, async (ctx) => {
-  try {
-    await ctx.sleep("1h");
-  } finally {
-    await ctx.scope("end", (own) => own.sleep("1s"), { shield: true });
-  }
-});
 const newRow = () => ({
   id: 7,
   state: "new",
@@ -37,7 +30,7 @@ async function warningsOf(body: Bodies[string], options: object = {}) {
   );
   const logger = recordingLogger(lines);
   await using runtime = await TestRuntime.open({
-    workflows: [workflow, child, tidy],
+    workflows: [workflow, child],
     logger,
     ...options,
   });
@@ -203,57 +196,6 @@ describe("a step that changes a value", () => {
     });
     await runtime.runWorkflow(graph, { initialState: newRow() });
     expect(lines.filter(({ level }) => level === "warn")).toEqual([]);
-  });
-});
-
-describe("a child that its parent's end terminates", () => {
-  const continues = (options: object) => async (ctx: Context) => {
-    if (ctx.runNumber > 1) return;
-    await ctx.startChild(child, undefined, options);
-    await ctx.continueAsNew();
-  };
-
-  testAll("without waiting for its child", {
-    wrong: {
-      "a return": async (ctx) => void (await ctx.startChild(child)),
-      "a return after a step": (ctx) => ctx.startChild(child).then(() => load(ctx)),
-      "a continuation": continues({}),
-    },
-    right: {
-      "a chosen policy": continues({ parentClosePolicy: "terminate" }),
-      "a kept child": continues({ keepOnContinueAsNew: true }),
-      "the loser of a race": (ctx) => Promise.race([ctx.sleep("1m"), ctx.runChild(child)]),
-      "a cancelled child": async (ctx) => (await ctx.startChild(child)).cancel(),
-      "a reminder beside a condition that holds": (ctx) =>
-        ctx.startChild(child).then(() => ctx.condition(() => true)),
-      "a reminder beside a wait": (ctx) => ctx.startChild(child).then(() => ctx.waitForSignal("a")),
-    },
-  });
-});
-
-describe.each([0, "30m"] as const)("a child that is cancelled after %s", (pause) => {
-  const cancels =
-    (workflow: typeof child, options = {}, awaits = false) =>
-    async (ctx: Context) => {
-      const started = await ctx.startChild(workflow, undefined, options);
-      await ctx.sleep(pause);
-      await started.cancel();
-      if (awaits) await started.waitForCompletion().catch(() => {});
-    };
-
-  test("warns once if its parent's end cuts off its clean-up", async () => {
-    expect(await warningsOf(cancels(tidy))).toMatchObject([
-      { message: expect.stringContaining("during its clean-up"), fields: { workflowName: "tidy" } },
-    ]);
-  });
-
-  test("does not warn if it has no clean-up, or gets the time for it", async () => {
-    for (const body of [
-      cancels(child),
-      cancels(tidy, {}, true),
-      cancels(tidy, { parentClosePolicy: "cancel" }),
-    ])
-      expect(await warningsOf(body)).toEqual([]);
   });
 });
 

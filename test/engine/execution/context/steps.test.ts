@@ -286,7 +286,8 @@ describe("the step's context", () => {
         return new Promise<never>(() => {});
       });
       await ctx.step("awaited", () => 1);
-      void ctx.step("never", () => reasons.push("started"));
+      const loser = ctx.step("never", () => reasons.push("started"));
+      await Promise.race([loser, ctx.condition(() => true)]);
       return "returned";
     });
     const node = await Harness.open({ workflows: [workflow] });

@@ -7,13 +7,14 @@ import { defineWorkflow } from "../../../../src/api/workflows/definition.ts";
 import { commandsOf, Harness } from "../../support/harness.ts";
 
 test.each(["re-election", "restart"])(
-  "a step that it never awaited does not start after a %s",
+  "a step that has lost its race at once does not start after a %s",
   async (change) => {
     const late = vi.fn();
     const workflow = defineWorkflow({ name: "returns", version: 1 }, async (ctx) => {
       ctx.onSignal("note", () => {});
       await ctx.waitForSignal("go");
-      void ctx.step("late", late, { semantics: "atMostOnce" });
+      const loser = ctx.step("late", late, { semantics: "atMostOnce" });
+      await Promise.race([loser, ctx.condition(() => true)]);
     });
     const workflows = [workflow];
     let node = await Harness.open({ workflows });
