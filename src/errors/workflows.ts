@@ -211,6 +211,25 @@ export class ContextMisuseError extends RaftworkError {
 }
 
 /**
+ * `ctx.continueAsNew` got a value, which would miss what a handler changes afterwards. The run is
+ * blocked; it has not failed.
+ */
+export class StaleInputError extends RaftworkError {
+  readonly code = "ERR_STALE_INPUT";
+  readonly retryable = false;
+
+  constructor(found: { workflowName: string; messageName: string; location: string | null }) {
+    const { workflowName, messageName, location } = found;
+    super(
+      `Workflow ${JSON.stringify(workflowName)} passed a value to ctx.continueAsNew()` +
+        `${location === null ? "" : ` at ${location}`} before the handler of ${JSON.stringify(messageName)} had finished, ` +
+        "so the next run could miss its changes. Pass a function, which is called after the last handler: " +
+        "ctx.continueAsNew(() => state). Make that call in the workflow function, not in a handler",
+    );
+  }
+}
+
+/**
  * The workflow function diverged from its history. The run is blocked on this node; it has not
  * failed.
  */
