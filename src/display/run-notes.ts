@@ -35,6 +35,8 @@ const REASON_TEXTS: Readonly<Record<UnhandledReason, string>> = {
     "The run was cancelled or terminated before the message had led to a step or a call to another run.",
   continuedAsNew: "The run continued as new before it had finished the message.",
   afterReturn: "The message came after the function had returned, and nothing has used it.",
+  duringLastStep:
+    "The message reached its handler during the run's last step, and led to no step of its own.",
   notReplayable: "No code could replay the run to find out what became of the message.",
 };
 

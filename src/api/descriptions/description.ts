@@ -341,7 +341,7 @@ export interface RunDescription extends RunSummary {
   readonly restartedChildren?: readonly string[] | undefined;
   /**
    * The messages that it had not handled when it failed or timed out, those that it may not have
-   * handled, and the signals with start that it completed without. Empty once it is forked or
+   * handled, and the signals that may be lost although it completed. Empty once it is forked or
    * dismissed.
    */
   readonly unhandledMessages: readonly UnhandledMessage[];

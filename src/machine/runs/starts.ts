@@ -540,7 +540,7 @@ function deliverToFound(start: RunStart, changes: BatchChanges): StartResult["ou
   return "existing";
 }
 
-// Apply cannot know that a workflow function has already returned, so it may give the signal of a
+// Apply cannot know that a workflow function takes no more signals, so it may give the signal of a
 // start to a run that will never use it. The start is therefore stored with the run. If the leader
 // finds such *late* signals when it completes the run, they start the next run, as they would have
 // done had they arrived a moment later.
@@ -585,6 +585,15 @@ export function completeAndPassOn(
     moveRequest(late, { from: run, to: next, isCorrected: true }, changes);
     appendEvent(next, entryOf({ ...late, isInherited: true }, machineTime), changes);
   }
+  // The next run may take only some of them, and then needs a start for the others.
+  if (signals.length > 1 && rulesOf(stored.rules).passesOnStartSignals)
+    storeNextStart(next, { ...stored, runId: successorOf(stored.runId) }, changes);
+}
+
+/** Adds 1 to a random run id. Apply cannot draw another, and no two runs may share one. */
+function successorOf(runId: Uint8Array): Uint8Array {
+  const last = runId.findLastIndex((byte) => byte < 0xff);
+  return Uint8Array.from(runId, (byte, at) => (at < last ? byte : byte + 1));
 }
 
 /** Writes the message of a start into the history of an active run. */

@@ -12,12 +12,14 @@
  * - `behindOtherWork`: its handler was waiting for other work, as behind a mutex.
  * - `runFailed`: the run failed before the message had led to a step or a call to another run.
  * - `runTimedOut`: the run timed out during other work, or the message's handler had not finished.
- * - `stoppedMidway`: it has a `signalId`, and its handler had not finished, or the run ended in a
- *   sleep or a condition that it had led to.
+ * - `stoppedMidway`: its handler had not finished, or the run ended in a sleep or a condition that
+ *   it had led to.
  * - `runStopped`: the run was cancelled or terminated during other work, in the message's handler
  *   or in its sleep.
  * - `continuedAsNew`: the run continued as new before it had finished the message.
- * - `afterReturn`: it came with a start after the function had returned, and nothing has used it.
+ * - `afterReturn`: it reached its handler after the function had returned, and nothing has used it.
+ * - `duringLastStep`: it reached its handler during the run's last step, which may not have seen
+ *   it, and led to no step of its own.
  * - `notReplayable`: no code could replay the run to find out what became of the message.
  */
 export type UnhandledReason =
@@ -33,4 +35,5 @@ export type UnhandledReason =
   | "runStopped"
   | "continuedAsNew"
   | "afterReturn"
+  | "duringLastStep"
   | "notReplayable";

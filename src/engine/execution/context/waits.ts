@@ -194,14 +194,14 @@ export function deliverMessage(
   }
   const wait = executor.signals.receive(message, place);
   if (wait === null) return;
-  const { name, payload, keepId } = message;
-  settleWait(executor, wait, { name, payload, keepId, ...place });
+  const { name, payload, keepId, withStart } = message;
+  settleWait(executor, wait, { name, payload, keepId, withStart, ...place });
 }
 
 function settleWait(
   executor: ContextHost,
   wait: Operation,
-  signal: Pick<ReceivedSignal, "name" | "payload" | "keepId" | "seq" | "behind">,
+  signal: Pick<ReceivedSignal, "name" | "payload" | "keepId" | "withStart" | "seq" | "behind">,
 ): void {
   const { name, payload } = signal;
   try {
