@@ -201,6 +201,8 @@ const start: fc.Arbitrary<RunStart> = fc.record(
       })
       .map((handler) => Uint8Array.from(encodeFailureHandler(handler))),
     awaitsEnd: fc.constant(true),
+    inputDigest: bytes16,
+    acceptsOtherInput: fc.constant(true),
     trace: fc.constantFrom(
       `{"traceparent":"00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"}`,
     ),

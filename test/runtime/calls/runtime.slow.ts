@@ -49,10 +49,10 @@ describe("starting", () => {
     expect(one.workflowId).not.toBe(two.workflowId);
     expect([one.started, one.runNumber]).toEqual([true, 1]);
     const first = await within(world, runtime.startWorkflow(sleeper, 1000, { workflowId: "x" }));
-    const second = await within(world, runtime.startWorkflow(sleeper, 9999, { workflowId: "x" }));
+    const second = await within(world, runtime.startWorkflow(sleeper, 1000, { workflowId: "x" }));
     expect([first.started, second.started]).toEqual([true, false]);
     expect(await within(world, second.waitForCompletion())).toBe(1000);
-    const third = await within(world, runtime.startWorkflow(sleeper, 5, { workflowId: "x" }));
+    const third = await within(world, runtime.startWorkflow(sleeper, 1000, { workflowId: "x" }));
     expect([third.started, await within(world, third.waitForCompletion())]).toEqual([false, 1000]);
     await within(world, runtime.close());
   });
