@@ -31,6 +31,7 @@ import {
   recordedLine,
 } from "../model/runs/recorded-history.ts";
 import { systemScheduler } from "../util/system/scheduler.ts";
+import { DEFAULT_ADVICE, missingDefaults } from "./input-defaults.ts";
 
 /** Result of a replay. */
 export interface ReplayReport {
@@ -38,7 +39,8 @@ export interface ReplayReport {
   readonly events: number;
   /**
    * Values that the code computed differently than the history has them. They do not fail the
-   * replay, because a real run continues with the committed values.
+   * replay, because a real run continues with the committed values. The key `input` stands for a
+   * field that the input schema adds, and that the run's input lacks.
    */
   readonly mismatches: readonly DeterminismMismatch[];
 }
@@ -81,7 +83,7 @@ export async function replayHistory(
     });
   }
   const events = await readEvents(history);
-  const { workflowName, workflowVersion } = checkStart(events);
+  const { workflowId, workflowName, workflowVersion, input } = checkStart(events);
   const { name, version } = definition;
   if (workflowName !== name || workflowVersion !== version) {
     throw new InvalidArgumentError({
@@ -90,11 +92,18 @@ export async function replayHistory(
       found: `one of ${JSON.stringify(workflowName)} version ${workflowVersion}`,
     });
   }
+  const difference = `missing in the run ${JSON.stringify(workflowId)}, because the schema adds it only to new runs; ${DEFAULT_ADVICE}`;
+  const missing = (await missingDefaults(details, input)).map((path) => ({
+    key: "input",
+    path,
+    difference,
+  }));
   const steps = new StepOptionsReader(details.stepDefaults);
   // The history does not contain the run number.
   const replay = openReplay({ fn: details.fn, steps }, events, 1);
   try {
-    return { events: await feedHistory(replay, events), mismatches: replay.mismatches };
+    const count = await feedHistory(replay, events);
+    return { events: count, mismatches: [...missing, ...replay.mismatches] };
   } finally {
     replay.close();
   }
