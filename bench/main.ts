@@ -34,6 +34,7 @@ import { measureEndedRuns } from "./stores/ended-runs.ts";
 import { measureInbox } from "./stores/inbox.ts";
 import { measureMemory } from "./stores/memory.ts";
 import { measureOldStore } from "./stores/old-store.ts";
+import { measureTakenIds } from "./stores/taken-ids.ts";
 import { measureGrowingVariable } from "./values/growing-variable.ts";
 import { measureLargeBurst } from "./values/large-burst.ts";
 import { measureLargeValues, measureRecords } from "./values/large-values.ts";
@@ -58,6 +59,7 @@ Benchmarks (default: --workload W1 --nodes 1):
       [--postgres URL]                        expiry, backup, and with a URL postgres-start and postgres-day
   --ended-runs 100000 --postgres URL          starts, memory and speed of a node without a disk, with the archive
       [--parts start]                         and as release 0.5.0; or only a start with the archive
+  --taken-ids 1000000 [--postgres URL]        disk, memory and starts with that many ids whose runs are deleted
   --inbox 100000 --postgres URL               from a commit to the first step, also beside that many waiting rows or behind a bulk
   --deployments 5 [--postgres URL]            the longest pause in each of that many days of deployments
   --deleting 10000                            deleting that many runs
@@ -113,6 +115,7 @@ const { values, positionals } = parseArgs({
     runs: { type: "string" },
     "old-store": { type: "string" },
     "ended-runs": { type: "string" },
+    "taken-ids": { type: "string" },
     keep: { type: "string" },
     postgres: { type: "string" },
     inbox: { type: "string" },
@@ -232,6 +235,7 @@ const SIZED = [
     measure: (days: number) => measureDeployments(days, values.postgres),
   },
   { option: "ended-runs", min: 100, measure: (runs: number) => measureEndedRuns(runs, values) },
+  { option: "taken-ids", min: 1, measure: (ids: number) => measureTakenIds(ids, values.postgres) },
   { option: "inbox", min: 1, measure: (rows: number) => measureInbox(rows, values.postgres) },
   { option: "deleting", min: 1, measure: measureDeleting },
   { option: "disk", min: 1, measure: measureDisk },

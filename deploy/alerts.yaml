@@ -121,7 +121,7 @@ groups:
           severity: warning
         annotations:
           summary: Ended runs are deleted before their retention has passed
-          description: A start with the id of such a run runs again. Raise retention.runs, or lower retention.age.
+          description: Their histories and results are gone. Raise retention.runs, or lower retention.age.
 
       - alert: RaftworkCertificateExpiring
         expr: raftwork_certificate_renewal_timestamp_seconds < time()

@@ -38,7 +38,8 @@ async function storedBytes(runs: number, steps: number): Promise<number> {
   }
 }
 
-async function compactedBytes(directory: string): Promise<number> {
+/** Compacts a LevelDB, and returns the size of its tables. */
+export async function compactedBytes(directory: string): Promise<number> {
   const db = new ClassicLevel<Buffer>(directory, { compression: false, keyEncoding: "buffer" });
   await db.open();
   await db.compactRange(Buffer.of(0), Buffer.of(0xff, 0xff));

@@ -32,7 +32,7 @@ import {
   ANSWER_STREAM as stream,
 } from "./conversation.ts";
 import { checkUserDecides, type UserDecides } from "./ui-approvals.ts";
-import { approvalResponse, messageResponse } from "./ui-response.ts";
+import { approvalResponse, ignore, messageResponse } from "./ui-response.ts";
 
 /** Options of `getChat`. */
 export interface ChatOptions<Input = Record<string, unknown>> {
@@ -210,13 +210,7 @@ class StoredChat implements Chat {
     await this.#recover(workflowId);
     if (replaces) await this.#replace(question, workflowId);
     await this.#store.save(attributes.chatId, question);
-    const input = { ...this.#input, ...attributes };
-    const run = await this.#client.startWorkflow(this.#workflow as string, input, {
-      workflowId,
-      attributes,
-      // The question identifies the turn. The rest of the input may differ between its requests.
-      ifRunning: "useExisting",
-    });
+    const run = await this.#start(workflowId, attributes);
     // Another question may have started meanwhile. The list is read first, so that none of its runs
     // is newer than the one that stays.
     const open = await this.#find({}, "running");
@@ -224,6 +218,23 @@ class StoredChat implements Chat {
     if (open.length > 1)
       await this.#cancel(open, [...stopped, (await this.#current())?.workflowId]);
     return this.#respond({ workflowId, runNumber: run.runNumber ?? 1 });
+  }
+
+  /** Starts the run of an attempt, or finds it. */
+  async #start(workflowId: string, attributes: Record<string, string>): Promise<WorkflowRun> {
+    const input = { ...this.#input, ...attributes };
+    const start = (ifClosed?: "startNew"): Promise<WorkflowRun> =>
+      this.#client.startWorkflow(this.#workflow as string, input, {
+        workflowId,
+        attributes,
+        // The question identifies the turn. The rest of the input may differ between its requests.
+        ifRunning: "useExisting",
+        ifClosed,
+      });
+    const run = await start();
+    // A run that `retention.runs` has deleted keeps its id taken, but has no answer to show.
+    const isShown = run.started || (await run.describe().catch(ignore("ERR_WORKFLOW_NOT_FOUND")));
+    return isShown ? run : start("startNew");
   }
 
   /**

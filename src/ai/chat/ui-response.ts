@@ -214,7 +214,7 @@ function isDecided(id: string, decisions: readonly PostedDecision[]): boolean {
  * Returns a handler that turns the error with this code into null. It compares codes, because a
  * bundler may copy the classes.
  */
-function ignore(code: string): (error: Error & { code?: string }) => null {
+export function ignore(code: string): (error: Error & { code?: string }) => null {
   return (error) => {
     if (error.code === code) return null;
     throw error;

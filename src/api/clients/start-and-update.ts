@@ -8,6 +8,7 @@ import {
   RunEndedError,
   WaitTimeoutError,
   WorkflowIdConflictError,
+  WorkflowNotFoundError,
   WorkflowNotRegisteredError,
 } from "../../errors/index.ts";
 import type { StartOptions, StartUpdateOptions } from "./run.ts";
@@ -58,8 +59,10 @@ export async function startAndUpdate(update: UpdateWithStart): Promise<UpdateHan
       run = await start(count === 0 ? { ifClosed: "useExisting" } : {});
       return await run.startUpdate(name, options);
     } catch (error) {
-      // The ended run is of another workflow.
-      if (count === 0 && error instanceof WorkflowIdConflictError) continue;
+      // The ended run is of another workflow, or is deleted and only keeps its id taken.
+      const isUnusable =
+        error instanceof WorkflowIdConflictError || error instanceof WorkflowNotFoundError;
+      if (count === 0 && isUnusable) continue;
       if (run === undefined || !(error instanceof RunEndedError)) throw error;
       if (count === STARTS_MAX || (run.started && !mayRestart)) throw error;
       await waitForEnd(run, options.abortSignal);

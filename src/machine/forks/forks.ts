@@ -93,7 +93,7 @@ function forkOrRefuse(command: RunFork, changes: BatchChanges): StartResult {
   if (source === undefined || source.flags & RUN_FLAGS.deleting || !isWhole(source, command)) {
     return startResult({ outcome: "notFound", runNumber: 0 }, null);
   }
-  const { runNumber, runsKept, inputDigest } = readHead(changes, workflowId);
+  const { runNumber, runsKept, inputDigest, deleted } = readHead(changes, workflowId);
   const newest = runNumber === 0 ? undefined : findRun(changes, workflowId, runNumber);
   if (newest?.status === "running") {
     return startResult({ outcome: "alreadyRunning", runNumber }, newest);
@@ -109,7 +109,7 @@ function forkOrRefuse(command: RunFork, changes: BatchChanges): StartResult {
   if (command.relatives?.some(hasChanged) || source.stub !== undefined)
     return startResult({ outcome: "stale", runNumber }, null);
   // A fork repairs the job of its id, so a repeat of the start that began the job still finds it.
-  const head = { runNumber, runsKept, inputDigest };
+  const head = { runNumber, runsKept, inputDigest, deleted };
   const run = startFork(command, { source, newest, head }, changes);
   const { parent, scheduledTime } = command.start;
   const isScheduled = scheduledTime !== undefined && workflowId === source.workflowId;

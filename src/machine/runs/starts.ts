@@ -71,6 +71,7 @@ import {
 } from "../base/run-events.ts";
 import { findRun, type RunView, readHead } from "../base/run-view.ts";
 import { comparedDigest, decideStart, mustAwaitEnd, startResult } from "../base/start-policy.ts";
+import { unindexTaken } from "../base/taken-ids.ts";
 import { assignAttributes, attributesOf, replaceAttributes } from "../operations/attributes.ts";
 import { inheritChildren, linkToParent, parentOf } from "../operations/children.ts";
 import {
@@ -137,8 +138,9 @@ function startOrFind(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   const { command } = entry;
   const { workflowId } = command;
   const message = firstMessage(command);
-  const { runNumber: newestNumber, runsKept, inputDigest } = readHead(changes, workflowId);
-  const newest = newestNumber === 0 ? null : (findRun(changes, workflowId, newestNumber) ?? null);
+  const { runNumber: newestNumber, runsKept, inputDigest, deleted } = readHead(changes, workflowId);
+  const stored = newestNumber === 0 ? null : (findRun(changes, workflowId, newestNumber) ?? null);
+  const newest = stored ?? deleted ?? null;
   const takenBy = runOfMessage(message, changes);
   if (takenBy !== null) {
     const outcome = awaitsVerdict(command, takenBy, changes) ? "closing" : "existing";
@@ -149,12 +151,12 @@ function startOrFind(entry: Entry<RunStart>, changes: BatchChanges): StartResult
     const runNumber = changes.runs.get(workflowId)?.runNumber ?? newestNumber;
     return startResult({ outcome: joined, runNumber }, newest);
   }
-  const found = isOverdue(newest, command, changes) ? null : newest;
+  const found = isOverdue(stored, command, changes) ? null : newest;
   const decision = decideStart(command, found, inputDigest);
   if (decision === "replace") replace(workflowId, changes);
   if (decision === "start" || decision === "replace") {
-    supersede(newest, changes);
-    const run = startRun(entry, { runNumber: newestNumber, runsKept }, changes);
+    supersede(stored, changes);
+    const run = startRun(entry, { runNumber: newestNumber, runsKept, deleted }, changes);
     if (message !== undefined) deliver(run, command, message, changes);
     return startResult({ outcome: "started", runNumber: run.runNumber }, newest);
   }
@@ -165,7 +167,7 @@ function startOrFind(entry: Entry<RunStart>, changes: BatchChanges): StartResult
     const endedForMs = newest.closedAt === null ? null : changes.machineTime - newest.closedAt;
     changes.effects.push({ type: "startDropped", start: command, endedForMs });
   }
-  return startResult({ outcome, runNumber: newest?.runNumber ?? 0 }, newest);
+  return startResult({ outcome, runNumber: newest === null ? 0 : newestNumber }, newest);
 }
 
 /**
@@ -212,6 +214,7 @@ export function startRun(
   const { runNumber } = name;
   const { runsKept, chainFrom, chainStartedAt } = head;
   const { inputDigest = head.inputDigest } = entry.command;
+  if (head.deleted) unindexTaken({ workflowId, runNumber: head.runNumber }, head.deleted, changes);
   changes.knownIds.add(workflowId);
   putFences(entry.command, changes);
   const { parent, searchable, forkedFrom } = entry.command;

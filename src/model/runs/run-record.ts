@@ -182,6 +182,14 @@ export interface WorkflowHead {
    * @defaultValue none: the id is generated, or was started before level 9
    */
   readonly inputDigest?: Uint8Array | undefined;
+  /** The newest run, while it is deleted and keeps the id taken (machine/base/taken-ids.ts). */
+  readonly deleted?: DeletedRun | undefined;
+}
+
+/** What remains of a run that keeps its workflow id taken. */
+export interface DeletedRun
+  extends Pick<RunRecord, "workflowName" | "workflowVersion" | "status" | "retentionMs"> {
+  readonly closedAt: number;
 }
 
 /** The state machine's clock and counters. */
@@ -393,7 +401,7 @@ export function decodeRequestRecord(encoded: Uint8Array): RequestRecord {
 
 /** Encodes the head of a workflow id. */
 export function encodeHead(head: WorkflowHead): Uint8Array {
-  const { runNumber, runsKept, chainFrom, chainStartedAt } = head;
+  const { runNumber, runsKept, chainFrom, chainStartedAt, deleted } = head;
   return raftwork.WorkflowHead.encode({
     runNumber,
     runsKept,
@@ -401,6 +409,7 @@ export function encodeHead(head: WorkflowHead): Uint8Array {
     chainStartedAt: chainStartedAt ?? null,
     isNewestDeleted: head.isNewestDeleted ?? null,
     inputDigest: head.inputDigest ?? null,
+    deleted: deleted ? { ...deleted, status: RUN_STATUSES.indexOf(deleted.status) } : null,
   }).finish(UNTIL_SAVED);
 }
 
@@ -417,6 +426,17 @@ export function decodeHead(encoded: Uint8Array): WorkflowHead {
     ...(chainStartedAt === null ? null : { chainStartedAt }),
     ...(wire.isNewestDeleted ? { isNewestDeleted: true } : null),
     ...(inputDigest === null ? null : { inputDigest }),
+    ...(wire.deleted ? { deleted: deletedFromWire(wire.deleted) } : null),
+  };
+}
+
+function deletedFromWire(wire: raftwork.DeletedRun.$Properties): DeletedRun {
+  return {
+    workflowName: text(wire.workflowName, "DeletedRun.workflowName"),
+    workflowVersion: uint32(wire.workflowVersion, "DeletedRun.workflowVersion"),
+    status: choice(RUN_STATUSES, wire.status, "DeletedRun.status"),
+    closedAt: uint64(wire.closedAt, "DeletedRun.closedAt"),
+    retentionMs: someUint64(wire.retentionMs, "DeletedRun.retentionMs"),
   };
 }
 

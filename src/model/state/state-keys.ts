@@ -39,6 +39,7 @@
  *                                           runs by attribute and start; no value
  * closed/<closed at>/<run>                  ended runs by their end; no value
  * expiry/<expires at>/<run>                 ended runs with a retention of their own; no value
+ * id/<key under closed/ or expiry/>         deleted runs that keep their id taken; no value
  * ```
  *
  * The keys of streams are in stream-commands.ts.
@@ -211,6 +212,22 @@ export function closedKey(run: RunName, closedAt: number): string {
 /** Key of an ended run with a retention of its own, in order of expiry. */
 export function expiryKey(run: RunName, expiresAt: number): string {
   return `expiry/${orderedNumber(expiresAt)}/${runPart(run)}`;
+}
+
+/** Key of a taken id, from the key that its run had under `closed/` or `expiry/`. */
+export function takenIdKey(keyOfEnded: string): string {
+  return `id/${keyOfEnded}`;
+}
+
+/** The taken ids whose runs were in a range under `closed/` or `expiry/`. */
+export function takenIdsIn({ gte, lt }: KeyRange): KeyRange {
+  return { gte: takenIdKey(gte), lt: takenIdKey(lt) };
+}
+
+/** Parses the key of a taken id. @throws {MalformedBytesError} if it is malformed. */
+export function parseTakenIdKey(key: string): RunName {
+  const { workflowId, runNumber } = parseEndedKey(key.slice(takenIdKey("").length));
+  return { workflowId, runNumber };
 }
 
 /** The ends of the ids of the first runs, which nearly all keys have. */

@@ -68,7 +68,7 @@ test("runs that are deleted before their time show in the header and the metrics
   for (let runs = 0; runs < 3; runs += 1) await runtime.runWorkflow(quick);
   await page
     .getByRole("banner")
-    .getByRole("link", { name: /frees ids after \d/ })
+    .getByRole("link", { name: /deletes runs after \d/ })
     .waitFor();
   const metrics = (await got(`${server.url}metrics`)).text;
   expect(metrics).toMatch(/\nraftwork_runs_deleted_early_total [12]\n/);

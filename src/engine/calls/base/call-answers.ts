@@ -6,6 +6,7 @@ import {
   InvalidArgumentError,
   PromiseNotFoundError,
   PromiseSettledError,
+  ResultDeletedError,
   RunEndedError,
   ValidationError,
   WorkflowAlreadyStartedError,
@@ -54,7 +55,10 @@ export function startAnswer(
       return { workflowId, runNumber, started: outcome === "started" };
     case "alreadyRunning":
     case "alreadyClosed": {
-      const status = machine.findRun(workflowId, runNumber)?.status ?? "closed";
+      const { status = "closed" } =
+        machine.findRun(workflowId, runNumber) ??
+        machine.deletedRun({ workflowId, runNumber }) ??
+        {};
       if (outcome === "alreadyClosed" && request.ifClosed === "useExisting")
         throw new RunEndedError({ workflowId, call: joinedWith(request), status });
       throw new WorkflowAlreadyStartedError({ workflowId, status });
@@ -101,6 +105,15 @@ export function foundRun(machine: Machine, target: RunTarget): RunView {
   if (run === undefined) throw new WorkflowNotFoundError(target);
   if (isTargetWorkflow(run, target)) return run;
   throw notTarget(target, run);
+}
+
+/** Builds the error for a caller that waits for a run which is not stored. */
+export function missingResult(machine: Machine, target: RunTarget): Error {
+  const deleted = machine.deletedRun(target);
+  if (deleted === undefined) return new WorkflowNotFoundError(target);
+  return isTargetWorkflow(deleted, target)
+    ? new ResultDeletedError(deleted)
+    : notTarget(target, deleted);
 }
 
 /**

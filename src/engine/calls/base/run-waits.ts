@@ -14,7 +14,7 @@ import type {
   RunTarget,
   WaitBounds,
 } from "../../../api/clients/service.ts";
-import { WaitTimeoutError, WorkflowNotFoundError } from "../../../errors/index.ts";
+import { WaitTimeoutError } from "../../../errors/index.ts";
 import type { ActiveRun, RunEndedEffect } from "../../../machine/base/effects.ts";
 import type { RunEvent } from "../../../model/runs/history-event.ts";
 import type { RunName } from "../../../model/state/state-keys.ts";
@@ -24,7 +24,7 @@ import { endingOf } from "../../execution/context/run-ending.ts";
 import type { CallContext } from "../call-context.ts";
 import { FETCH_MS_MIN } from "../reads/history-reader.ts";
 import type { BoundedCall } from "./bounded-call.ts";
-import { foundRun, isTargetWorkflow, notTarget } from "./call-answers.ts";
+import { foundRun, isTargetWorkflow, missingResult, notTarget } from "./call-answers.ts";
 
 /** A call that waits for the end of a run. */
 interface EndWait {
@@ -53,7 +53,12 @@ export class RunWaits {
     this.#context = context;
   }
 
-  /** Resolves when a run has ended. @throws {WaitTimeoutError} @throws {WorkflowNotFoundError} */
+  /**
+   * Resolves when a run has ended.
+   * @throws {WaitTimeoutError}
+   * @throws {WorkflowNotFoundError}
+   * @throws {ResultDeletedError}
+   */
   ending(target: RunTarget, bounds: WaitBounds): Promise<RunEnding> {
     return this.#context.wait<RunEnding>(bounds, (call) => {
       let wait = target.runNumber === null ? null : this.#awaitEnd(target, call);
@@ -62,7 +67,7 @@ export class RunWaits {
         // that a run does not exist.
         this.#context.whenCaughtUp(call, () => {
           wait = this.#awaitEnd(target, call);
-          if (wait === null) call.reject(new WorkflowNotFoundError(target));
+          if (wait === null) call.reject(this.#missing(target));
         });
       }
       return {
@@ -181,7 +186,7 @@ export class RunWaits {
       const { machine } = this.#context.parts.applyLoop;
       const found = wait.follow ? machine.targetRun({ ...wait.run, follow: true }) : undefined;
       if (found !== undefined && found.runNumber > run.runNumber) this.#awaitAgain(wait);
-      else wait.call.reject(new WorkflowNotFoundError(wait.run));
+      else wait.call.reject(this.#missing({ ...wait.run, follow: wait.follow }));
     }
   }
 
@@ -248,8 +253,12 @@ export class RunWaits {
       wait.run = { workflowId: found.workflowId, runNumber: found.runNumber };
     }
     if (found === undefined || !this.#await(wait)) {
-      wait.call.reject(new WorkflowNotFoundError(wait.run));
+      wait.call.reject(this.#missing({ ...wait.run, follow: wait.follow }));
     }
+  }
+
+  #missing(target: RunTarget): Error {
+    return missingResult(this.#context.parts.applyLoop.machine, target);
   }
 
   #wakeFollowers(run: RunName): void {

@@ -1,7 +1,12 @@
 /** Routes that read runs: list, description, history, result. */
 import * as v from "valibot";
 import type { RunTarget } from "../../../api/clients/service.ts";
-import { InvalidArgumentError, WaitTimeoutError } from "../../../errors/index.ts";
+import { missingResult } from "../../../engine/calls/base/call-answers.ts";
+import {
+  InvalidArgumentError,
+  WaitTimeoutError,
+  WorkflowNotFoundError,
+} from "../../../errors/index.ts";
 import type { FailureAnswer, ResultAnswer, RunsAnswer } from "../../../http-api/answers.ts";
 import { RequestRefusedError } from "../../../http-api/errors.ts";
 import { exactFailure, shownPayload, type ValueView } from "../../../http-api/values.ts";
@@ -244,7 +249,10 @@ type RunCall = RouteCall<RunSelection & { wait?: number | undefined }, unknown>;
 async function readResult(node: ServedNode, call: RunCall): Promise<ResultAnswer> {
   const { view, abortSignal, query } = call;
   const target = targetOf(call);
-  const { workflowId, runNumber, status } = await node.find(target);
+  const { workflowId, runNumber, status } = await node.find(target).catch((error: unknown) => {
+    const { machine } = node.core.group.callContext.parts.applyLoop;
+    throw error instanceof WorkflowNotFoundError ? missingResult(machine, target) : error;
+  });
   const known = { workflowId, runNumber, areValuesHidden: view.areHidden };
   const exact = (failure: Failure): Pick<ResultAnswer, "failure"> =>
     view.isExact ? { failure: exactFailure(failure, view.areHidden) } : {};

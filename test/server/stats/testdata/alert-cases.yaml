@@ -198,7 +198,7 @@ tests:
           - exp_labels: { job: shop, severity: warning }
             exp_annotations:
               summary: Ended runs are deleted before their retention has passed
-              description: A start with the id of such a run runs again. Raise retention.runs, or lower retention.age.
+              description: Their histories and results are gone. Raise retention.runs, or lower retention.age.
 
   - name: a certificate is due for renewal after five minutes
     interval: 1m
