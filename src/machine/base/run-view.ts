@@ -93,7 +93,10 @@ export function findTargetRun(source: RunSource, meant: TargetRun): RunView | un
   return found;
 }
 
-/** Reads the head of a workflow id. Its run number is 0 if no run is retained and the id is not taken. */
+/**
+ * Reads the head of a workflow id. Its run number is 0 if no run is retained and the id is not
+ * taken.
+ */
 export function readHead(source: RunSource, workflowId: string): WorkflowHead {
   if (source.knownIds.isNew(workflowId)) return NO_HEAD;
   return readValue(source, headKey(workflowId), decodeHead) ?? NO_HEAD;

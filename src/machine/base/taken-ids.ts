@@ -1,7 +1,7 @@
 /**
  * Taken ids. When the limit on ended runs deletes the newest run of a workflow id that a caller has
- * chosen, the id stays *taken* until that run would have expired. Its head then keeps what the start
- * policy needs to know of the run, and a row under `id/` orders it by its expiry.
+ * chosen, the id stays *taken* until that run would have expired. Its head then keeps what the
+ * start policy needs to know of the run, and a row under `id/` orders it by its expiry.
  *
  * Invariants: a head has `deleted` exactly while that row exists. Only a head with a digest gets
  * it, so all members have level 9 by then.
