@@ -34,8 +34,6 @@ export const request = defineWorkflow(
     });
     if (!isQueued) return result;
     await child.cancel({ reason: "expired in the queue" });
-    // Waits for its end, because a child that outlives its parent is terminated.
-    await Promise.allSettled([result]);
     return "expired";
   },
 );

@@ -1,7 +1,7 @@
 /**
- * Two mistakes that no compiler finds, and the warnings that name them in the first run. A service
- * changes the row that it is given, which a replay would forget, and the workflow returns before
- * its child has sent the receipt. Version 2 corrects both.
+ * Two mistakes that no compiler finds, and how the first run names them. A service changes the row
+ * that it is given, which a replay would forget: that gets a warning. The workflow returns before
+ * its child has sent the receipt: that blocks the run, until the corrected code is deployed.
  *
  *   npx tsx examples/testing/warnings.ts
  */
@@ -29,19 +29,19 @@ const wrong = defineWorkflow({ name: "order", version: 1 }, async ({ step, sleep
   return row.state;
 });
 
-const right = defineWorkflow({ name: "order", version: 2 }, async ({ step, sleep, runChild }) => {
+const right = defineWorkflow({ name: "order", version: 1 }, async ({ step, sleep, runChild }) => {
   const row = await step("load", orders.load);
-  const paid = await step("pay", () => {
-    const copy = { ...row };
-    orders.pay(copy);
-    return copy;
-  });
+  const paid = { ...row, state: "paid" };
+  await step("pay", () => orders.pay({ ...row }));
   await sleep("1d");
   await runChild(receipt);
   return paid.state;
 });
 
-for (const order of [wrong, right]) {
-  await using runtime = await TestRuntime.open({ workflows: [order, receipt], replay: "always" });
-  console.log(`version ${order.version}: the order is ${await runtime.runWorkflow(order)}`);
-}
+await using runtime = await TestRuntime.open({ workflows: [wrong, receipt], replay: "always" });
+const run = await runtime.startWorkflow(wrong);
+await runtime.sleep("2d");
+console.log((await run.describe()).blockedBy);
+
+await runtime.restart({ workflows: [right, receipt] });
+console.log(`the order is ${await run.waitForCompletion()}`);

@@ -393,12 +393,11 @@ test("a graph over many rows says why its nodes wait, and sends each invoice", a
   );
 });
 
-test("each mistake gets its warning, and the corrected version none", async () => {
+test("each mistake is named, and the corrected code continues the run", async () => {
   const args = ["--import", "tsx", "examples/testing/warnings.ts"];
   const { stdout, stderr } = await run(process.execPath, args, { cwd: root });
-  expect(stderr.match(/Warning: .*/g)).toEqual([
-    expect.stringContaining("a step changed a value"),
-    expect.stringContaining("the function ended without waiting for its child"),
-  ]);
-  expect(stdout).toBe("version 1: the order is new\nreceipt sent\nversion 2: the order is paid\n");
+  expect(stderr.match(/Warning: .*/g)).toEqual([expect.stringContaining("a step changed a value")]);
+  expect(stdout).toMatch(
+    /^receipt sent\n.*without awaiting child:receipt#0.*\nthe order is paid\n$/,
+  );
 });

@@ -24,7 +24,10 @@ const onStop = (ctx: Context) => new Promise<void>((end) => ctx.onSignal("a", ()
 async function outcomeOf(body: Body, replay: "onEviction" | "always"): Promise<string> {
   // Another function around the body would hide how soon it returns.
   const isAsync = types.isAsyncFunction(body);
-  const workflows = [isAsync ? defineWorkflow({ name: "w", version: 1 }, body) : workflowOf(body), child];
+  const workflows = [
+    isAsync ? defineWorkflow({ name: "w", version: 1 }, body) : workflowOf(body),
+    child,
+  ];
   await using runtime = await TestRuntime.open({ workflows, replay });
   const run = await runtime.startWorkflow("w");
   for (let sent = 0; sent < 2; sent += 1) {
