@@ -232,6 +232,7 @@ const retire: fc.Arbitrary<Retire> = fc.record<Retire>(
         .record({ ...ref, runNumber: anyNumber, fromSeq: anyNumber, rows: fc.nat({ max: 500 }) })
         .map(({ rows, fromSeq, ...run }) => ({
           ...run,
+          ...(rows % 2 === 0 && { keepsId: true }),
           fromSeq: Math.min(fromSeq, Number.MAX_SAFE_INTEGER - rows),
           throughSeq: Math.min(fromSeq, Number.MAX_SAFE_INTEGER - rows) + rows,
         })),
@@ -242,6 +243,18 @@ const retire: fc.Arbitrary<Retire> = fc.record<Retire>(
     }),
     requestsBefore: anyNumber,
     retention,
+    ids: fc.array(
+      fc.record(
+        {
+          workflowId: ref.workflowId,
+          runNumber: anyNumber,
+          isRaised: fc.constant(true),
+          retentionMs: some,
+        },
+        { requiredKeys: ["workflowId", "runNumber"] },
+      ),
+      { minLength: 1, maxLength: 3 },
+    ),
     held: fc.array(
       fc.record({
         ...ref,
@@ -611,6 +624,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
       unmarks: fc.constant(true),
       isDecided: fc.constant(true),
       dropsHandler: fc.constant(true),
+      freesId: fc.constant(true),
       isLast: fc.constant(true),
     },
     { requiredKeys: ["type", "workflowId", "runId", "runNumber", "requestId", "held"] },
