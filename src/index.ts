@@ -25,7 +25,6 @@ export type {
 export type {
   QueueDescription,
   QueueKeyDescription,
-  QueueUpdateOptions,
   StepQueueDescription,
   WorkflowQueue,
 } from "./api/clients/queue-handle.ts";
@@ -219,6 +218,7 @@ export type { DurablePromise, PromiseCalls } from "./api/workflows/promise.ts";
 export {
   defineQueue,
   type Queue,
+  type QueueLimitChanges,
   type QueueLimitOptions,
   type QueueOptions,
   type RateOptions,

@@ -194,7 +194,7 @@ export const PAGES: readonly Page[] = [
     introduction: `A [queue](../guide/queues.md) limits how many runs or steps are in progress, and how often they start. ${CALL_ERRORS}`,
     sections: {
       "Defining a queue": "defineQueue QueueOptions QueueLimitOptions RateOptions Queue",
-      "Managing a queue": "client.getQueue WorkflowQueue queue.* QueueUpdateOptions",
+      "Managing a queue": "client.getQueue WorkflowQueue queue.* QueueLimitChanges",
       Descriptions: "QueueDescription QueueKeyDescription StepQueueDescription",
     },
   },

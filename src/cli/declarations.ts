@@ -463,12 +463,15 @@ function addQueues(raftwork: Command): void {
       },
     );
   }
-  withServerFlags(queue.command("limit <name>").description("override the limits set in the code"))
+  withServerFlags(
+    queue
+      .command("limit <name>")
+      .description("override the named limits; the value none lifts one"),
+  )
     .option("--concurrency <count>", "maximum number of concurrent runs")
     .option("--rate <rate>", "maximum start rate, such as 100/1m")
     .option("--key-concurrency <count>", "maximum number of concurrent runs per key")
     .option("--key-rate <rate>", "maximum start rate per key")
-    .option("--merge", "keep the other limits, which are otherwise lifted")
     .option("--reset", "restore the limits set in the code")
     .action(async (name: string, flags: LimitFlags) => {
       const { limitQueue } = await import("./runs/queue.ts");

@@ -1,8 +1,12 @@
 /** Queue handles: pause and resume a queue of runs, change its limits, and read its status. */
-import { InvalidArgumentError } from "../../errors/index.ts";
 import { assertWellFormed } from "../../model/base/names.ts";
-import { checkFlag, optionsObject } from "../options.ts";
-import { checkLimits, type QueueLimitOptions, shownLimits } from "../workflows/queue.ts";
+import { optionsObject } from "../options.ts";
+import {
+  checkLimitChanges,
+  type QueueLimitChanges,
+  type QueueLimitOptions,
+  shownLimits,
+} from "../workflows/queue.ts";
 import type { CallOptions, DescribeOptions } from "./run.ts";
 import type { CallBounds, QueueChange, WorkflowService } from "./service.ts";
 import { callBounds, readBounds } from "./start-request.ts";
@@ -44,7 +48,7 @@ export interface QueueDescription {
    * answers.
    */
   readonly limits: QueueLimitOptions | null;
-  /** True if `update` set the limits, false if they come from the code. */
+  /** True if `update` has overridden a limit, false if all come from the code. */
   readonly areLimitsSet: boolean;
   /** Run counts by key; null if there are more than 100 keys. */
   readonly keys: readonly QueueKeyDescription[] | null;
@@ -53,16 +57,6 @@ export interface QueueDescription {
    * another node.
    */
   readonly steps: StepQueueDescription | null;
-}
-
-/** Options of `queue.update`. */
-export interface QueueUpdateOptions extends CallOptions {
-  /**
-   * Keeps the limits in effect that the call does not name. They are read first, so of two
-   * concurrent updates the later one wins.
-   * @defaultValue false: they are lifted, and the node logs a warning
-   */
-  merge?: boolean | undefined;
 }
 
 /** A handle on one queue. `pause` and `update` apply to its runs, and not to its steps. */
@@ -88,16 +82,16 @@ export interface WorkflowQueue {
    */
   resume(options?: CallOptions): Promise<void>;
   /**
-   * Overrides the limits defined in the code, on all nodes. Null restores the limits of the code.
-   * @throws {InvalidArgumentError} naming the invalid limit, or for `merge` on a node that knows no
-   * limits of the queue.
+   * Overrides the limits that it names, on all nodes, and keeps the others. A limit of `null` is
+   * lifted. `update(null)` restores all limits of the code.
+   * @throws {InvalidArgumentError} naming the invalid limit.
    *
    * @example
    * ```ts
-   * await runtime.getQueue("mail").update({ concurrency: 10 }, { merge: true });
+   * await runtime.getQueue("mail").update({ concurrency: 10, rate: null });
    * ```
    */
-  update(limits: QueueLimitOptions | null, options?: QueueUpdateOptions): Promise<void>;
+  update(limits: QueueLimitChanges | null, options?: CallOptions): Promise<void>;
   /**
    * Returns the status of the queue.
    *
@@ -134,23 +128,9 @@ export class QueueHandle implements WorkflowQueue {
     await this.#set("queue.resume", { isPaused: false }, options);
   }
 
-  async update(limits: QueueLimitOptions | null, options?: QueueUpdateOptions): Promise<void> {
-    const call = "queue.update";
-    const checked = limits === null ? null : checkLimits(limits, `${call}: limits`);
-    const known = ["merge", "callTimeout", "abortSignal"];
-    const { merge, ...rest } = optionsObject(call, options, { known });
-    if (!checkFlag(`${call}.merge`, merge)) return this.#set(call, { limits: checked }, rest);
-    const { service, callTimeoutMs } = this.#dependencies;
-    const before =
-      checked &&
-      (await service.describeQueue(this.name, readBounds(call, rest, callTimeoutMs))).limits;
-    if (before !== null) return this.#set(call, { limits: { ...before, ...checked } }, rest);
-    const field = `${call}.merge`;
-    const message =
-      checked === null
-        ? `${field} needs limits to merge, but they are null`
-        : `${field} needs the current limits, but this node knows no workflow with the queue ${JSON.stringify(this.name)}`;
-    throw new InvalidArgumentError({ field, message });
+  async update(limits: QueueLimitChanges | null, options?: CallOptions): Promise<void> {
+    const checked = limits === null ? null : checkLimitChanges(limits, "queue.update: limits");
+    await this.#set("queue.update", { limits: checked }, options);
   }
 
   async describe(options?: DescribeOptions): Promise<QueueDescription> {

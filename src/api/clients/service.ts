@@ -11,6 +11,7 @@ import type {
   QueueEntry,
   QueueLimits,
 } from "../../model/commands/command.ts";
+import type { QueueOverrides } from "../../model/commands/queue-commands.ts";
 import type { StreamRowPart } from "../../model/commands/stream-commands.ts";
 import type { RunEvent } from "../../model/runs/history-event.ts";
 import type { StoredVariable } from "../../model/runs/variable-value.ts";
@@ -287,7 +288,7 @@ export interface QueueChange {
   readonly name: string;
   readonly isPaused?: boolean | undefined;
   /** Null restores the limits of its definition. */
-  readonly limits?: QueueLimits | null | undefined;
+  readonly limits?: QueueOverrides | null | undefined;
 }
 
 /** Status of a queue. */

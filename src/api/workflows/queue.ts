@@ -1,7 +1,11 @@
 /** Queues: cluster-wide concurrency and rate limits for runs and steps. */
 import { InvalidArgumentError } from "../../errors/index.ts";
 import { assertWellFormed } from "../../model/base/names.ts";
-import type { QueueLimits, QueueRate } from "../../model/commands/queue-commands.ts";
+import {
+  type QueueLimits,
+  type QueueOverrides,
+  type QueueRate,
+} from "../../model/commands/queue-commands.ts";
 import { type Duration, parseDuration } from "../../util/text/duration.ts";
 import { describeValue, optionsObject } from "../options.ts";
 
@@ -29,6 +33,14 @@ export interface QueueLimitOptions {
         readonly rate?: RateOptions | undefined;
       }
     | undefined;
+}
+
+/** The limits that `queue.update` changes. `null` lifts a limit, and an omitted one is kept. */
+export interface QueueLimitChanges {
+  readonly concurrency?: number | null | undefined;
+  readonly rate?: RateOptions | null | undefined;
+  /** `null` lifts both limits of the keys. */
+  readonly perKey?: Omit<QueueLimitChanges, "perKey"> | null | undefined;
 }
 
 /** Options of `defineQueue`. */
@@ -104,11 +116,40 @@ export function checkLimits(options: QueueLimitOptions, field: string): QueueLim
   throw new InvalidArgumentError({ field: `${field}.concurrency`, expected, found: "none" });
 }
 
+/**
+ * Validates a change of limits.
+ * @throws {InvalidArgumentError} if a limit is invalid or none is named.
+ */
+export function checkLimitChanges(changes: QueueLimitChanges, field: string): QueueOverrides {
+  const { concurrency, rate, perKey } = optionsObject(field, changes, { known: LIMIT_KEYS });
+  const keyLimits =
+    perKey === null
+      ? { concurrency: null, rate: null }
+      : optionsObject(`${field}.perKey`, perKey, { known: ["concurrency", "rate"] });
+  const checked = <In, Out>(
+    limit: In | null | undefined,
+    name: string,
+    check: (limit: In, field: string) => Out,
+  ) => (limit === undefined ? undefined : limit === null ? null : check(limit, `${field}.${name}`));
+  const named = Object.entries({
+    concurrency: checked(concurrency, "concurrency", count),
+    rate: checked(rate, "rate", checkRate),
+    keyConcurrency: checked(keyLimits.concurrency, "perKey.concurrency", count),
+    keyRate: checked(keyLimits.rate, "perKey.rate", checkRate),
+  }).filter(([, limit]) => limit !== undefined);
+  if (named.length > 0) return Object.fromEntries(named);
+  const expected = "set, unless rate or perKey is";
+  throw new InvalidArgumentError({ field: `${field}.concurrency`, expected, found: "none" });
+}
+
 /** Converts limits back to their public form; null stays null. */
-export function shownLimits(limits: QueueLimits | null): QueueLimitOptions | null {
+export function shownLimits(limits: QueueLimits | null): QueueLimitOptions | null;
+export function shownLimits(limits: QueueOverrides | null): QueueLimitChanges | null;
+export function shownLimits(limits: QueueOverrides | null): QueueLimitChanges | null {
   if (limits === null) return null;
   const { concurrency, rate, keyConcurrency, keyRate } = limits;
-  const toRateOptions = ({ limit, perMs }: QueueRate): RateOptions => ({ limit, per: perMs });
+  const toRateOptions = (one: QueueRate | null): RateOptions | null =>
+    one && { limit: one.limit, per: one.perMs };
   const perKey = {
     ...(keyConcurrency === undefined ? null : { concurrency: keyConcurrency }),
     ...(keyRate === undefined ? null : { rate: toRateOptions(keyRate) }),

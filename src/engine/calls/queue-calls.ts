@@ -6,7 +6,8 @@ import type {
   ReadBounds,
 } from "../../api/clients/service.ts";
 import { NOTHING_SET } from "../../machine/operations/queues.ts";
-import { queueRequests } from "../../model/commands/queue-commands.ts";
+import { encodeCommand } from "../../model/commands/command.ts";
+import { ALL_LIFTED, limitsInEffect, queueRequests } from "../../model/commands/queue-commands.ts";
 import type { CallContext, GroupParts } from "./call-context.ts";
 
 /**
@@ -15,27 +16,24 @@ import type { CallContext, GroupParts } from "./call-context.ts";
  */
 const KEYS_MAX = 100;
 
-/**
- * Changes a queue. New limits replace all the old ones, so it warns of those that the caller may
- * have lifted by accident.
- */
+/** Changes a queue. Apply merges the limits, so concurrent changes of different ones all hold. */
 export async function setQueue(
   context: CallContext,
   change: QueueChange,
   bounds: CallBounds,
 ): Promise<void> {
   const { name: queue, limits } = change;
-  const before = describedQueue(queue, context.parts).limits;
   const call = { type: "QueueSet", requestId: context.requestId(bounds) } as const;
   const request = { ...call, workflowId: queueRequests(queue) };
+  const encode = (knownLevel: number): Uint8Array => {
+    // A member of the previous release cannot merge, so the command must name every limit.
+    const mustNameAll = limits && knownLevel < context.parts.proposals.ownLevel;
+    const current = mustNameAll && describedQueue(queue, context.parts).limits;
+    const whole = current ? { limits: { ...ALL_LIFTED, ...current, ...limits } } : null;
+    return encodeCommand({ ...call, ...change, ...whole });
+  };
   const name = `change of queue ${JSON.stringify(queue)}`;
-  await context.proposeCommand({ ...call, ...change }, name, bounds, request);
-  const lifted = Object.keys(before ?? {}).filter((limit) => limits && !(limit in limits));
-  if (lifted.length === 0) return;
-  context.parts.logger.warn(
-    { queue, lifted },
-    "queue update lifted the limits that it did not name; its option merge keeps them",
-  );
+  await context.propose(bounds, { encode, request, name, answer: () => null });
 }
 
 /** Describes a queue: its runs from the state, and its steps as the leader reports them. */
@@ -59,7 +57,7 @@ function describedQueue(
     isPaused,
     waiting: view?.waiting ?? 0,
     running: view?.running ?? 0,
-    limits: limits ?? registry.limitsOf(name) ?? null,
+    limits: limitsInEffect(limits, registry.limitsOf(name)),
     areLimitsSet: limits !== null,
     keys:
       (keys?.size ?? 0) > KEYS_MAX

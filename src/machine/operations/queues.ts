@@ -472,7 +472,10 @@ export function applyQueueSet(command: QueueSet, changes: BatchChanges): Command
   changes.runs.queues.change(name, (queue) => {
     const record = {
       isPaused: isPaused ?? queue.record.isPaused,
-      limits: limits === undefined ? queue.record.limits : limits,
+      limits:
+        limits === undefined
+          ? queue.record.limits
+          : limits && { ...queue.record.limits, ...limits },
     };
     const isSet = record.isPaused || record.limits !== null;
     queue.record = isSet ? record : NOTHING_SET;

@@ -4,6 +4,7 @@ import { raftwork } from "../../gen/raftwork.js";
 import { below, END_OF_ID, malformedKey, orderedNumber, parseNumber } from "../state/key-parts.ts";
 import type { KeyRange } from "../state/state-reader.ts";
 import {
+  type Conversion,
   list,
   type MessageCodec,
   messageCodec,
@@ -38,6 +39,31 @@ export interface QueueLimits {
   /** The same for the runs of one key. */
   readonly keyConcurrency?: number | undefined;
   readonly keyRate?: QueueRate | undefined;
+}
+
+/** Limits that an operator has set. Null lifts a limit, and an absent field does not name it. */
+export type QueueOverrides = { readonly [Name in keyof QueueLimits]?: QueueLimits[Name] | null };
+
+/** In the order of the bits of `QueueLimits.unnamed`. */
+const LIMIT_NAMES = ["concurrency", "rate", "keyConcurrency", "keyRate"] as const;
+
+/** Overrides that lift every limit. */
+export const ALL_LIFTED: QueueOverrides = Object.fromEntries(LIMIT_NAMES.map((one) => [one, null]));
+
+/** Returns true if the overrides name every limit, as those of levels before 9 do. */
+export function namesAllLimits(overrides: QueueOverrides): boolean {
+  return LIMIT_NAMES.every((one) => overrides[one] !== undefined);
+}
+
+/** Returns the limits of a queue: those in the code, with the overrides. Null if it has neither. */
+export function limitsInEffect(
+  overrides: QueueOverrides | null,
+  inCode: QueueLimits | undefined,
+): QueueLimits | null {
+  if (overrides === null) return inCode ?? null;
+  return Object.fromEntries(
+    Object.entries({ ...inCode, ...overrides }).filter(([, limit]) => limit !== null),
+  );
 }
 
 /** The queue entry of a run that is waiting or admitted. */
@@ -101,21 +127,35 @@ export interface QueueSet {
   /** Undefined leaves it unchanged. */
   readonly isPaused?: boolean | undefined;
   /**
-   * Overrides the limits defined in code. Null removes the override, and undefined leaves it
-   * unchanged.
+   * Merged into the queue's overrides. Null removes them all, and undefined leaves them unchanged.
    */
-  readonly limits?: QueueLimits | null | undefined;
+  readonly limits?: QueueOverrides | null | undefined;
 }
 
 /** QueueSet.pause is an index into this list. */
 const PAUSES: readonly (boolean | undefined)[] = [undefined, true, false];
 
-const LIMITS: MessageCodec<QueueLimits> = messageCodec("QueueLimits", raftwork.QueueLimits, {
-  concurrency: optional(uint64),
-  rate: optional(rateFromWire),
-  keyConcurrency: optional(uint64),
-  keyRate: optional(rateFromWire),
-});
+const WIRE_LIMITS: MessageCodec<QueueLimits & { readonly unnamed?: number | undefined }> =
+  messageCodec("QueueLimits", raftwork.QueueLimits, {
+    concurrency: optional(uint64),
+    rate: optional(rateFromWire),
+    keyConcurrency: optional(uint64),
+    keyRate: optional(rateFromWire),
+    unnamed: optional(uint32),
+  });
+
+const LIMITS = {
+  toWire: (overrides: QueueOverrides): object => {
+    const bits = LIMIT_NAMES.map((one, at) => (overrides[one] === undefined ? 1 << at : 0));
+    const unnamed = bits.reduce((all, bit) => all | bit) || undefined;
+    return WIRE_LIMITS.toWire({ ...limitsInEffect(overrides, {}), unnamed });
+  },
+  fromWire: (wire: object): QueueOverrides => {
+    const { unnamed = 0, ...limits } = WIRE_LIMITS.fromWire(wire);
+    const named = LIMIT_NAMES.filter((_one, at) => (unnamed & (1 << at)) === 0);
+    return Object.fromEntries(named.map((one) => [one, limits[one] ?? null]));
+  },
+} satisfies Conversion<QueueOverrides>;
 
 /** Encodings of the queue commands, by type. */
 export const QUEUE_FORMS: FormsOf<Admit | QueueSet> = {
@@ -183,8 +223,8 @@ export function queueEntryToWire({ queue, key, priority }: QueueEntry): raftwork
 /** The settings that an operator has made for a queue. */
 export interface QueueRecord {
   readonly isPaused: boolean;
-  /** Overrides the limits defined in code; null if those apply. */
-  readonly limits: QueueLimits | null;
+  /** Null if only the limits in the code apply. */
+  readonly limits: QueueOverrides | null;
 }
 
 /** Encoding of the settings of a queue. */

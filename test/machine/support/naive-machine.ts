@@ -722,7 +722,7 @@ export class NaiveMachine {
     const before = this.queues.get(queue) ?? { isPaused: false, limits: null };
     const set = {
       isPaused: isPaused ?? before.isPaused,
-      limits: limits === undefined ? before.limits : limits,
+      limits: limits === undefined ? before.limits : limits && { ...before.limits, ...limits },
     };
     if (set.isPaused || set.limits !== null) this.queues.set(queue, set);
     else this.queues.delete(queue);

@@ -18,7 +18,7 @@ import type {
   Outcome,
   Pause,
   PromiseSettled,
-  QueueLimits,
+  QueueOverrides,
   QueueSet,
   Resume,
   Retire,
@@ -152,8 +152,13 @@ const place = fc.record({
   priority: fc.constantFrom(0, -1, 2.5),
 });
 const rate = fc.record({ limit: some, perMs: some });
-const limits: fc.Arbitrary<QueueLimits> = fc.record(
-  { concurrency: some, rate, keyConcurrency: some, keyRate: rate },
+const limits: fc.Arbitrary<QueueOverrides> = fc.record(
+  {
+    concurrency: fc.option(some),
+    rate: fc.option(rate),
+    keyConcurrency: fc.option(some),
+    keyRate: fc.option(rate),
+  },
   { requiredKeys: [] },
 );
 

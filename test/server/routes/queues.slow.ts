@@ -32,14 +32,16 @@ test("a queue is described, paused, limited and resumed; a run reports that it i
     isPaused: true,
     waiting: 1,
     running: 1,
-    limits: { perKey: { concurrency: 3, rate: { limit: 9, per: 1000 } } },
+    limits: { concurrency: 1, perKey: { concurrency: 3, rate: { limit: 9, per: 1000 } } },
     areLimitsSet: true,
     keys: [{ key: "ada", waiting: 1, running: 1 }],
     steps: { name: "a / mail", waiting: 0, running: 0, limits: null, keys: [], keyCount: 0 },
   });
-  await served.post(`${path}/limits`, { limits: { concurrency: 7 }, merge: true });
+  await served.post(`${path}/limits`, { limits: { concurrency: 7, perKey: { rate: null } } });
   const merged = { concurrency: 7, perKey: { concurrency: 3 } };
-  expect((await served.get<QueueAnswer>(path)).body.limits).toMatchObject(merged);
+  expect((await served.get<QueueAnswer>(path)).body.limits).toEqual(merged);
+  const old = await served.post(`${path}/limits`, { limits, merge: true });
+  expect([old.status, JSON.stringify(old.body)]).toEqual([400, expect.stringContaining("merge")]);
   expect((await served.post(`${path}/resume`, {})).status).toBe(204);
   await served.runtime.getRun("2").signal("sent");
   await served.runtime.getRun("2").waitForCompletion();

@@ -16,7 +16,7 @@ import { mayStart, waitingQueueEntry } from "../../../machine/operations/queues.
 import { INTERPRETER_WAIT } from "../../../model/base/names.ts";
 import { isEngineKey } from "../../../model/base/operation-key.ts";
 import { QUEUE_SLOT_KEY } from "../../../model/commands/command.ts";
-import type { QueueLimits } from "../../../model/commands/queue-commands.ts";
+import { limitsInEffect, type QueueLimits } from "../../../model/commands/queue-commands.ts";
 import type { Dispatcher, DispatcherOptions } from "../dispatcher.ts";
 import { StepPlacement } from "../placement/waiting-steps.ts";
 import { evictedStepsOf } from "../steps/backlog.ts";
@@ -187,7 +187,7 @@ export class QueueWatch {
       const view = queues().get(name);
       if (view === undefined || view.waiting === 0 || view.record.isPaused) continue;
       const { concurrency, keyConcurrency }: QueueLimits =
-        view.record.limits ?? registry.limitsOf(name) ?? {};
+        limitsInEffect(view.record.limits, registry.limitsOf(name)) ?? {};
       for (const run of (concurrency ?? keyConcurrency) === undefined ? [] : runs) {
         const key = run.pending(QUEUE_SLOT_KEY)?.place?.key ?? "";
         add(`run\n${name}`, run, name, concurrency);

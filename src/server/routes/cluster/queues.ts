@@ -1,9 +1,9 @@
 /** Queue routes: list, describe, pause, resume, and set limits. */
 import * as v from "valibot";
 import type { WorkflowQueue } from "../../../api/clients/queue-handle.ts";
-import { type QueueLimitOptions, shownLimits } from "../../../api/workflows/queue.ts";
+import { type QueueLimitChanges, shownLimits } from "../../../api/workflows/queue.ts";
 import type { Registry } from "../../../engine/execution/operations/registry.ts";
-import type { QueueLimitsAnswer, QueuesAnswer } from "../../../http-api/answers.ts";
+import type { QueuesAnswer } from "../../../http-api/answers.ts";
 import type { Machine } from "../../../machine/machine.ts";
 import {
   mayStart,
@@ -11,7 +11,7 @@ import {
   type QueueView,
   waitingQueueEntry,
 } from "../../../machine/operations/queues.ts";
-import { stepStartsWindow } from "../../../model/commands/queue-commands.ts";
+import { limitsInEffect, stepStartsWindow } from "../../../model/commands/queue-commands.ts";
 import { consistency, text } from "../../base/query-schemas.ts";
 import { ONCE, type Route, type RouteCall, route } from "../base/route.ts";
 
@@ -26,17 +26,13 @@ const POSITION_RUNS_MAX = 200_000;
 
 const duration = v.union([v.number(), v.string()]);
 const limitsOfOne = {
-  concurrency: v.optional(v.number()),
-  rate: v.optional(v.strictObject({ limit: v.number(), per: duration })),
+  concurrency: v.nullish(v.number()),
+  rate: v.nullish(v.strictObject({ limit: v.number(), per: duration })),
 };
-const limitsBody: v.GenericSchema<
-  unknown,
-  { readonly limits: QueueLimitsAnswer | null; readonly merge?: boolean | undefined }
-> = v.strictObject({
+const limitsBody: v.GenericSchema<unknown, { readonly limits: object | null }> = v.strictObject({
   limits: v.nullable(
-    v.strictObject({ ...limitsOfOne, perKey: v.optional(v.strictObject(limitsOfOne)) }),
+    v.strictObject({ ...limitsOfOne, perKey: v.nullish(v.strictObject(limitsOfOne)) }),
   ),
-  merge: v.optional(v.boolean()),
 });
 const noBody: v.GenericSchema<unknown, object> = v.strictObject({});
 
@@ -112,13 +108,13 @@ export const queueCalls: readonly Route[] = [
     method: "POST",
     path: "/queues/{name}/limits",
     role: "operate",
-    summary: "Overrides the limits of a queue; null restores the limits in the code",
+    summary:
+      "Overrides the named limits of a queue; null lifts one, or as `limits` restores the code's",
     idempotencyKey: ONCE,
     body: limitsBody,
     answers: { 204: null },
     handle: async (call) => {
-      const { limits, merge } = call.body;
-      await queueOf(call).update(limits as QueueLimitOptions | null, { merge });
+      await queueOf(call).update(call.body.limits as QueueLimitChanges | null);
       return { status: 204 };
     },
   }),
@@ -141,7 +137,7 @@ function listedQueue(name: string, view: QueueView | undefined, registry: Regist
     isPaused,
     waiting: view?.waiting ?? 0,
     running: view?.running ?? 0,
-    limits: shownLimits(limits ?? inCode ?? null),
+    limits: shownLimits(limitsInEffect(limits, inCode)),
     areLimitsSet: limits !== null,
     longestKeys,
     keyCount: view?.keys.size ?? 0,

@@ -211,7 +211,8 @@ export async function start(runtime, kit) {
   for (const [updateId, input] of Object.entries(UPDATES))
     await wallet.startUpdate("book", { input, updateId });
   for (const at of [1, 2, 3]) await run("limited", `limited/${at}`);
-  await runtime.getQueue("limited").update({ concurrency: 2 }, { merge: true });
+  const limited = runtime.getQueue("limited");
+  await limited.update({ ...(await limited.describe()).limits, concurrency: 2 });
   for (const definition of deployments(kit).slice(0, 2))
     await run(definition, "priced", { debounce: { wait: TIMER_MS } }, definition.version);
 }
