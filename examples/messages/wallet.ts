@@ -27,7 +27,7 @@ const wallet = defineWorkflow(
     });
     // The first call to an idle wallet waits for a replay, so its history is kept short.
     await ctx.condition(() => bookings >= 1000 || ctx.history.continueAsNewSuggested);
-    return ctx.continueAsNew(state);
+    return ctx.continueAsNew(() => state);
   },
 );
 

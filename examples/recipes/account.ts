@@ -47,7 +47,7 @@ const account = defineWorkflow(
       handle: (scoped, cents) => book(scoped, -cents),
     });
     await ctx.condition(() => bookings >= BOOKINGS_PER_RUN || ctx.history.continueAsNewSuggested);
-    return ctx.continueAsNew(state);
+    return ctx.continueAsNew(() => state);
   },
 );
 

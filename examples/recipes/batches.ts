@@ -34,7 +34,7 @@ export const batches = defineWorkflow(
       events.splice(0, batch.length);
     } while (!ctx.history.continueAsNewSuggested);
     // The next run gets the events that have arrived meanwhile. A plain return would drop them.
-    return ctx.continueAsNew(events);
+    return ctx.continueAsNew(() => events);
   },
 );
 

@@ -46,7 +46,7 @@ const account = defineWorkflow(
       },
     });
     await ctx.condition(() => purchases >= PURCHASES_OF_A_RUN, { name: "purchases" });
-    return ctx.continueAsNew(state);
+    return ctx.continueAsNew(() => state);
   },
 );
 

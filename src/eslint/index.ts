@@ -221,6 +221,25 @@ function sharedStepName(source: Source, call: Node): string | undefined {
   return undefined;
 }
 
+/** Returns true if a node is a function, or names one that this file declares. */
+function isFunction(source: Source, node: Node | undefined): boolean {
+  const declaration = declarationOf(source, node);
+  const isNamed = declaration !== undefined && child(declaration.parent, "id") === declaration;
+  const found = isNamed ? (child(declaration.parent, "init") ?? declaration.parent) : node;
+  return found?.params !== undefined || originOf(source, node)?.type === "TSFunctionType";
+}
+
+function staleInput(source: Source, call: Node): string | undefined {
+  const [input] = call.arguments ?? [];
+  if (input === undefined || contextMethod(source, call) !== "continueAsNew") return undefined;
+  if (input.name === "undefined" || isFunction(source, input)) return undefined;
+  const hasHandlers = usesOf(source, child(child(call, "callee"), "object")).some((use) =>
+    /^on(Signal|Update)$/.test(nameOf(use.parent)),
+  );
+  if (!hasHandlers) return undefined;
+  return "A handler may change the state after this call, and a value would miss that. Pass a function: `() => state`.";
+}
+
 function optional({ meta: { type, docs }, ...rest }: LintRule): LintRule {
   return { ...rest, meta: { type, docs: { ...docs, recommended: false } } };
 }
@@ -273,6 +292,11 @@ export const rules: Readonly<Record<string, LintRule>> = {
     "Disallow a condition without a timeout that waits for time to pass",
     clockInCondition,
     "BinaryExpression",
+  ),
+  "no-stale-input": rule(
+    "Require that a workflow with handlers passes a function to continueAsNew",
+    staleInput,
+    CALL,
   ),
   "no-shared-step-name": optional(
     rule("Disallow a constant step name in a loop that catches errors", sharedStepName, CALL),
