@@ -1,6 +1,7 @@
 /**
- * A cart ends when it is idle. An item arrives after its function has returned, while a reminder
- * still holds the run open. That item starts the next run, which books it.
+ * A cart ends when it is idle. An item arrives after the function has left its loop, while a
+ * reminder still holds the run open. That item starts the next run, which books it. So would one
+ * that arrives during a last step after the loop.
  *
  *   npx tsx examples/messages/idle-cart.ts
  */

@@ -117,9 +117,11 @@ export interface TypedWorkflowContext<
    * WorkflowContinuedError, and `finally` blocks run. The new run starts when the function and its
    * handlers have finished. It inherits unhandled signals, updates and cancellation.
    *
-   * As at any start, the input schema is applied to `input`, including its transforms. `input` may
-   * be a function, which is called after the last handler: use one for values that handlers
-   * replace, such as `() => balance.value`.
+   * In a workflow with handlers, pass a function that returns the input, such as `() => state`. It
+   * is called after the last handler. A value would miss what a handler changes afterwards, so it
+   * blocks the run with StaleInputError if one is running, unless it is this run's input object.
+   *
+   * As at any start, the input schema is applied to `input`, including its transforms.
    * @throws {UnserializableValueError} or {PayloadTooLargeError} for an input that cannot be
    * stored.
    * @throws {ContextMisuseError} inside a handler.
@@ -189,8 +191,9 @@ export interface UpdateHandler<Ctx, Fn> {
    */
   exclusive?: boolean | undefined;
   /**
-   * Validates an update before it is logged, and never during replay. Throw to reject the update.
-   * Must be synchronous and have no side effects; of the context it may call only `ctx.now()`.
+   * Validates an update before it is logged, and never during replay. To refuse the update, throw,
+   * or return `false`. Must be synchronous and have no side effects; of the context it may call
+   * only `ctx.now()`.
    */
   validate?:
     | (Fn extends (...input: infer A) => unknown ? (...input: A) => void : never)

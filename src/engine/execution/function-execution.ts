@@ -76,8 +76,10 @@ export class FunctionExecution {
   rules: ReplayRules = rulesOf(0);
   /** True if event 1 is the signal of the run's start. */
   isStartedBySignal = false;
-  /** The signals that have arrived after the function ended, in order; null if there are none. */
-  lateSignals: { readonly seq: number; readonly withStart: boolean }[] | null = null;
+  /** True if the start has `ifClosed: "startNew"`, so that its id stands for more than one job. */
+  startsAnew = false;
+  /** Seq of the first signal that has arrived after the function ended; Infinity if none has. */
+  firstLateSeq: number = Infinity;
   /** The parent run; null if this run is not a child. */
   parent: ParentRef | null = null;
   /** Time for which a schedule started the run, in ms since 1970; null if no schedule did. */
@@ -187,6 +189,7 @@ export class FunctionExecution {
     this.historyLimits = { historyEventsMax, historyBytesMax };
     this.rules = rulesOf(start.rules);
     this.isStartedBySignal = start.signal !== undefined;
+    this.startsAnew = start.ifClosed === "startNew";
     this.parent = start.parent ?? null;
     this.#noteAttributes(start);
     this.scheduledTime = start.scheduledTime ?? null;
@@ -260,12 +263,12 @@ export class FunctionExecution {
 
   /**
    * Notes a signal that arrives after the function has ended, so that the leader can pass it on to
-   * a new run (leader/runs/run-ends.ts). A signal that has started this run, or that an earlier run
-   * has passed on, is left out. If no run ever took it, it would otherwise start new runs forever.
+   * a new run (messages/unused-signals.ts). A signal that has started this run, or that an earlier
+   * run has passed on, was there from the start.
    */
-  signalArrived({ withStart = false, isInherited }: Signal, seq: number): void {
-    if (!this.hasEnded || isInherited) return;
-    if (seq > 1 || !this.isStartedBySignal) (this.lateSignals ??= []).push({ seq, withStart });
+  signalArrived({ isInherited }: Signal, seq: number): void {
+    if (!this.hasEnded || isInherited || (seq === 1 && this.isStartedBySignal)) return;
+    this.firstLateSeq = Math.min(this.firstLateSeq, seq);
   }
 
   /**

@@ -17,9 +17,9 @@
  * a duplicate. A run that failed or timed out also *owes* those messages: it needs attention until
  * it is forked under its workflow id or dismissed (owed.ts). A message is *unknown* if it may have
  * had an effect. It keeps its id, and the run owes it however the run ended. A signal with start is
- * owed in two more cases, because its sender expects some run to handle it: the run has completed
- * without using it, or it came after the run's cancellation. The run's record keeps the reason for
- * each message that it owes.
+ * also owed if it came after the run's cancellation, because its sender expects some run to handle
+ * it. A run that completes owes the signals that its RunComplete lists as unused. The run's record
+ * keeps the reason for each message that it owes.
  *
  * Invariant: the message that started a run keeps its id once the function was called. Otherwise a
  * repeat would start that work again.
@@ -160,9 +160,15 @@ function cancelSeqOf(run: RunView, changes: BatchChanges): number {
   return Infinity;
 }
 
+/** The reasons for which a completed run owes a signal that may have had an effect. */
+const DOUBTFUL: ReadonlySet<UnhandledReason | undefined> = new Set([
+  "duringLastStep",
+  "stoppedMidway",
+]);
+
 /**
- * Makes a completed run owe the signals with start that it has neither used nor passed on. Their
- * ids stay taken, so a repeat starts no second run.
+ * Makes a completed run owe the signals that it has neither used nor passed on. Their ids stay
+ * taken, so a repeat starts no second run.
  */
 export function oweUnused(
   { workflowId, runNumber }: RunName,
@@ -171,11 +177,18 @@ export function oweUnused(
 ): void {
   const run = findRun(changes, workflowId, runNumber);
   if (run === undefined || needsVerdict(run)) return;
+  const start = copyOf(recordsOf(run, changes)(0)).command;
+  // Under older rules only signals with start are owed, as on the nodes of an earlier release.
+  const owesAll = start.type === "RunStart" && rulesOf(start.rules).passesOnStartSignals;
   const passedOn = new Set(passed);
-  const owed = [...messagesIn(run, unused, changes)].flatMap(([seq, message]) =>
-    message.type === "Signal" && message.withStart === true && !passedOn.has(seq) ? seq : [],
-  );
-  if (owed.length > 0) owe(run, owed, unused, changes);
+  const owedIn = (ranges: readonly SeqRange[]): number[] =>
+    [...messagesIn(run, ranges, changes)].flatMap(([seq, message]) =>
+      message.type === "Signal" && (owesAll || message.withStart) && !passedOn.has(seq) ? seq : [],
+    );
+  const owed = owedIn(unused);
+  const unknown = owesAll ? owedIn(unused.filter(({ reason }) => DOUBTFUL.has(reason))) : [];
+  const record = unknown.length > 0 ? { ...run, unknownMessages: unknown } : run;
+  if (owed.length > 0) owe(record, owed, unused, changes);
 }
 
 /**

@@ -58,7 +58,7 @@ function sender(runtime, receiver) {
 
 /** Runs every insertion of one cell side by side, and returns what became of each payment. */
 async function fatesOf({ receiver, ending, moment, trouble }) {
-  const [bank, lines] = [openBank(), []];
+  const bank = openBank();
   const options = moment.includes("queued") ? { queue } : {};
   const programs = INSERTIONS.map((one) => program({ ...one, ...bank, receiver, ending, options }));
   const holder = defineWorkflow({ name: "holder", version: 1 }, async (ctx) =>
@@ -66,7 +66,7 @@ async function fatesOf({ receiver, ending, moment, trouble }) {
   );
   const opening = {
     workflows: [holder, ...programs],
-    logger: recordingLogger(lines),
+    logger: recordingLogger([]),
     stepGrace: 1,
   };
   await using runtime = await (trouble.includes("leader") ? TestCluster : TestRuntime).open(
@@ -120,11 +120,8 @@ async function fatesOf({ receiver, ending, moment, trouble }) {
   await runtime.sleep("1m");
   const fates = await each(async ({ workflowId }, at) => {
     const listed = await listedIn(runtime, workflowId);
-    const isWarned = lines.some(
-      ({ fields, message }) => fields.workflowId === workflowId && message.includes("memory"),
-    );
     return ["a", "b", "c"].map((id) => {
-      const told = errors.has(workflowId + id) ? "rejected" : isWarned ? "warned" : "lost";
+      const told = errors.has(workflowId + id) ? "rejected" : "lost";
       const lost = listed.includes(id) ? "listed" : told;
       const fate = [lost, "booked"][bank.bookings(workflowId, id)] ?? "doubled";
       return { ...INSERTIONS[at], id, fate, needsLook: ended[at].needsLook };
@@ -150,15 +147,6 @@ async function listedIn(runtime, workflowId) {
       if (unhandledMessages.some((one) => one.index === index)) listed.push(value);
   }
   return listed;
-}
-
-/**
- * The documented limit: the engine cannot tell these payments from state that the run only keeps.
- */
-function isOnlyInMemory({ receiver, ending }, { call, point }, trouble) {
-  if (ending.startsWith("failed") && !trouble.includes("terminated")) return false;
-  if (receiver.includes("handler") && !trouble.includes("terminated")) return false;
-  return receiver === "a list" || (point === "receipt" && ["sleep", "timeout"].includes(call));
 }
 
 const CELLS = Object.keys(RECEIVERS)
@@ -190,8 +178,7 @@ describe.each([
       const isRight = (one) =>
         isHealthy
           ? one.fate === "booked" && one.needsLook === null
-          : /booked|listed|rejected/.test(one.fate) ||
-            (one.fate === "warned" && isOnlyInMemory(cell, one, trouble));
+          : /booked|listed|rejected/.test(one.fate);
       expect(fates.filter((one) => !isRight(one))).toEqual([]);
     });
   }

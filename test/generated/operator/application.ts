@@ -239,7 +239,7 @@ export class Application {
         .scope(name, (inner) => this.#follow(inner, script), { timeout: ms, shield: count === 1 })
         .catch(() => "carries on"),
     continue: (ctx, { script, options }) =>
-      ctx.continueAsNew([...script, { type: "wait" }] as Script, options),
+      ctx.continueAsNew(() => [...script, { type: "wait" }] as Script, options),
     throw: (_ctx, { name, count }) => {
       let error = new Error(name);
       for (let depth = 20; depth < 20 * count; depth += 1)

@@ -12,10 +12,11 @@ import {
   ContextMisuseError,
   PayloadTooLargeError,
   SagaFailedError,
+  StaleInputError,
   WorkflowContinuedError,
 } from "../../../errors/index.ts";
 import { historyLimitStatus } from "../../../model/base/limits.ts";
-import type { RunStatusName } from "../../../model/base/names.ts";
+import { isBuiltIn, type RunStatusName } from "../../../model/base/names.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import type {
   Command,
@@ -250,6 +251,10 @@ export function endingOf(status: RunStatusName, command: Command): RunEnding {
 // scopes while the function runs, and the whole run once it has ended. The run then cleans up
 // before it continues. From rules 4 it also does so without a Cancel, to undo open sagas.
 //
+// From rules 7, a user's function that passes a copy is blocked if the code of a handler is in
+// progress or is called afterwards. The history then has nothing that depends on the copy, so code
+// that passes a function continues it.
+//
 // Invariant: an accepted message is consumed once, here or in the next run.
 
 /** Input and version of the next run. */
@@ -300,6 +305,8 @@ export class Continuation {
    */
   #calls = 0;
   #hasWarned = false;
+  /** Locates the call that has passed a copy, if no handler may run any more; otherwise null. */
+  #copiedAt: (() => string | null) | null = null;
   /**
    * True once a condition has read `isSuggested` as true while signals were piling up. The
    * suggestion then stays true. Other reads do not set this, because a query or a logger makes them
@@ -344,7 +351,7 @@ export class Continuation {
    * WorkflowContinuedError. The first call counts.
    */
   request(scope: Scope, input: unknown, options: ContinueAsNewOptions | undefined): Promise<never> {
-    const { run, operations } = this.#executor;
+    const { run, operations, call, signals } = this.#executor;
     if (handlersAround(scope) > 0) {
       throw new ContextMisuseError({ call: "ctx.continueAsNew()", where: "inside a handler" });
     }
@@ -360,11 +367,30 @@ export class Continuation {
       );
     const isFunction = typeof input === "function";
     // If the function passes on its own input object, assume that this is the state that its
-    // handlers change, and so not a copy.
-    const isOwn = typeof input === "object" && input === this.#executor.call.input;
+    // handlers change, and so not a copy. An equal number or string proves nothing: it may be a
+    // balance that the first deposit is about to change.
+    const isOwn = typeof input === "object" && input === call.input;
     const isCopy = !isFunction && !isOwn && input !== undefined;
     const next = { input: isFunction ? late : input, isCopy, version, validates };
-    return suppressUnhandled(Promise.reject(this.#setNext(next)));
+    const isFirst = this.#next === null;
+    const continued = this.#setNext(next);
+    if (isFirst && isCopy && call.rules.blocksStaleInput && !isBuiltIn(run.workflowName)) {
+      this.#copiedAt = this.#executor.locateCall();
+      const name = signals.taken?.nameInHandler;
+      if (name !== undefined) this.maybeBlock(name);
+    }
+    return suppressUnhandled(Promise.reject(continued));
+  }
+
+  /**
+   * Blocks the run if the next run's input is a copy, which would miss what the handler of this
+   * message changes.
+   */
+  maybeBlock(messageName: string): void {
+    if (this.#copiedAt === null) return;
+    const { workflowName } = this.#executor.run;
+    const location = this.#copiedAt();
+    this.#executor.blockAfterTurn(new StaleInputError({ workflowName, messageName, location }));
   }
 
   /**
@@ -532,9 +558,11 @@ export class Continuation {
   assigned(variable: string): void {
     const input = this.#next?.input;
     if (input === undefined || typeof input === "function") return;
-    this.#warn(
+    if (this.#hasWarned || this.isAutomatic) return;
+    this.#hasWarned = true;
+    this.#executor.logger.warn(
       { variable },
-      "a variable was assigned after ctx.continueAsNew(), and the next run may lack the value",
+      "a variable was assigned after ctx.continueAsNew(), and the next run may lack the value; pass a function that returns the input",
     );
   }
 
@@ -572,6 +600,7 @@ export class Continuation {
 
   clear(): void {
     this.#next = null;
+    this.#copiedAt = null;
     this.#aside = [];
     this.#abandonedWaits = null;
   }
@@ -591,12 +620,6 @@ export class Continuation {
     }
   }
 
-  #warn(fields: object, what: string): void {
-    if (this.#hasWarned || this.isAutomatic) return;
-    this.#hasWarned = true;
-    this.#executor.logger.warn(fields, `${what}; pass a function that returns the input`);
-  }
-
   /**
    * Returns true if this run takes a message after `continueAsNew`: it has a handler, another
    * handler sleeps, and the next run's input will include its effect. Reserves room in the history
@@ -606,14 +629,7 @@ export class Continuation {
     if (!this.#isSleeping()) return false;
     const { signals } = this.#executor;
     const handler = signals.handlerOf(name, type === "Signal" ? "signal" : "update");
-    if (handler === null) return false;
-    if (this.#next?.isCopy === true) {
-      this.#warn(
-        { name },
-        "a message waits for the next run while a handler sleeps after ctx.continueAsNew()",
-      );
-      return false;
-    }
+    if (handler === null || this.#next?.isCopy === true) return false;
     // A message that has to wait for an exclusive handler starts no call yet, and can still be
     // carried over, so it needs no room.
     if (handler.isExclusive !== true || !signals.isLocked) this.#calls += 1;

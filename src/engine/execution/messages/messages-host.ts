@@ -13,6 +13,8 @@ export interface MessagesFunction {
   readonly hasEnded: boolean;
   readonly isCleaningUp: boolean;
   readonly isStartedBySignal: boolean;
+  readonly startsAnew: boolean;
+  readonly firstLateSeq: number;
   readonly graph: object | null;
   readonly fork: { readonly copiedThrough: number; readonly unreachedThrough: number } | null;
   encodeResult(): Uint8Array | null;
@@ -28,5 +30,6 @@ export interface MessagesHost {
   readonly continuation: {
     readonly consumedCancel: EventPosition | null;
     deferredEvents(): SeqRange[];
+    maybeBlock(messageName: string): void;
   };
 }

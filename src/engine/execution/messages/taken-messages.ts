@@ -11,10 +11,14 @@
  *   the function, its handler has failed, or its update handler has returned.
  * - It *may be used* if something with an effect could read the function's memory after it was
  *   taken.
+ * - It is in the *backlog* if its handler has only kept it while the function was at work, and the
+ *   function has not come to *rest* since. A function that drains a list of jobs rests when the
+ *   list is empty, so a message that it has rested after is taken for mere state.
  */
 
 import { isBuiltIn, type RunStatusName } from "../../../model/base/names.ts";
 import { pathsAround } from "../../../model/base/operation-key.ts";
+import type { UnhandledReason } from "../../../model/base/unhandled-reason.ts";
 import type { MessageRange } from "../../../model/commands/fields/message-ranges.ts";
 import { SmallMap } from "../../../util/collections/small-map.ts";
 import type { Operation } from "../operations/operation.ts";
@@ -27,10 +31,19 @@ import { decide, type Fate, type MessageFacts, type RunFacts } from "./verdict-r
 /** Messages that are not handled, and what becomes of them. */
 type Judged = readonly [MessageRange, Exclude<Fate, "handled">];
 
-type Message = Pick<ReceivedSignal, "seq" | "behind" | "name" | "keepId">;
+/** What a verdict needs to know of a signal or an update. */
+export type Message = Pick<
+  ReceivedSignal,
+  "seq" | "behind" | "name" | "keepId" | "withStart" | "isInherited"
+>;
 
-/** See `tooLate`. */
-type LateMessages = Readonly<Record<"unused" | "unread" | "doubtful", readonly MessageRange[]>>;
+/** The signals that a function has got, and may not have used when it has returned. */
+interface LeftSignals {
+  /** Nothing can have seen these, so they can be delivered again without harm. */
+  readonly unread: readonly Message[];
+  /** The run needs attention for these, unless they are delivered again. */
+  readonly lost: readonly MessageRange[];
+}
 
 /** A message that a handler or a wait has got. */
 export interface Taken extends Message {
@@ -44,6 +57,10 @@ export interface Taken extends Message {
   at: number;
   /** True if it was taken after the function had returned or thrown. */
   isLate: boolean;
+  /** True if it was taken after the run's cancellation, or during its clean-up. */
+  readonly isAfterWork: boolean;
+  /** True if it has ended a condition, so that code has evidently seen it. */
+  hasWoken?: true;
   /** The scope of its handler's call; null if a wait has got it. */
   readonly scope: Scope | null;
   handler: "none" | "running" | "returned" | "cancelled";
@@ -69,6 +86,8 @@ interface Call {
   readonly isCleanUp: boolean;
   /** True if its scope was already cancelled, so that it never became pending. */
   readonly isRefused: boolean;
+  /** True for a step, a call to another run or a child that belongs to no handler. */
+  readonly isWork: boolean;
   hasStarted: boolean;
 }
 
@@ -88,7 +107,7 @@ interface Unfinished {
 }
 
 /** Consecutive messages. */
-interface Range extends Pick<EventPosition, "behind"> {
+export interface Range extends Pick<EventPosition, "behind"> {
   from: number;
   through: number;
 }
@@ -112,6 +131,25 @@ export class TakenMessages {
   #resting: Taken[] = [];
   readonly #used: Range[] = [];
   #unused: Range[] = [];
+  /** Like the two above, for the backlog. `at` is the time of a range's first message. */
+  #backlog: (Range & { at: number })[] = [];
+  /** The time at which the function last came to rest. */
+  #restedAt = 0;
+  /**
+   * The names of the messages that have ended the function's conditions since it last rested, and
+   * whether the last of those conditions had a timeout. Null if there are none.
+   */
+  #wakers: { readonly names: Set<string>; isTimed: boolean } | null = null;
+  /** Number of the pending calls with `isWork`. */
+  #working = 0;
+  /**
+   * The signals with start that handlers have only kept during the function's newest call, and the
+   * time of that call. If the function returns after it, no code has come back for them.
+   */
+  #duringCall: Range[] = [];
+  #calledAt = 0;
+  /** Number of messages taken, by name. */
+  readonly #counts = new SmallMap<number>();
   readonly #calls = new Map<Operation, Call>();
   /** Names of the signals that have led to a step or a send after a wait took them. */
   readonly #namesWithWork = new SmallMap<true>();
@@ -140,7 +178,7 @@ export class TakenMessages {
   readonly #outerAt = { work: 0, cleanUp: 0 };
   /**
    * The function's encoded result before the first late message was handled. If the final result
-   * differs, a late handler has changed it, and `tooLate` reports nothing.
+   * differs, a late handler has changed it, and no late message counts as lost.
    */
   #earlyResult: Uint8Array | null = null;
   /**
@@ -160,6 +198,12 @@ export class TakenMessages {
     executor.operations.listen(this);
   }
 
+  /** The name of a message whose handler has been called and has not ended, if there is one. */
+  get nameInHandler(): string | undefined {
+    for (const { name } of this.#handlers.values()) return name;
+    return undefined;
+  }
+
   /** Called before each event. */
   turnStarted(): void {
     this.#cause = null;
@@ -168,15 +212,85 @@ export class TakenMessages {
     for (const message of this.#resting) {
       const { at, calls, isLate } = message;
       if (calls > 0 || isLate || isInHandler(message) || !this.#open.delete(message)) continue;
-      if (at <= this.#readAt) extend(this.#used, rangeOf(message), USED_RANGES_MAX);
-      else extend(this.#unused, rangeOf(message));
+      if (this.#isDuringCall(message)) extend(this.#duringCall, rangeOf(message), USED_RANGES_MAX);
+      if (this.#isInBacklog(message)) this.#addToBacklog(message);
+      else this.#file(rangeOf(message), at);
     }
     this.#resting = [];
   }
 
+  #file(range: Range, at: number): void {
+    if (at <= this.#readAt) extend(this.#used, range, USED_RANGES_MAX);
+    else extend(this.#unused, range);
+  }
+
+  #addToBacklog(message: Taken): void {
+    const added = { ...rangeOf(message), at: message.at };
+    const isUsed = (this.#backlog.at(-1)?.at ?? Infinity) <= this.#readAt;
+    // A range counts as used with its first message, so an unused one does not join a used range.
+    if (isUsed && added.at > this.#readAt && this.#backlog.length < USED_RANGES_MAX)
+      this.#backlog.push(added);
+    else extend(this.#backlog, added, USED_RANGES_MAX);
+  }
+
+  /**
+   * Only a signal with an id counts, because its repetition would be dropped. A function that a
+   * single signal has woken, such as an approval, has no list to drain.
+   */
+  #isInBacklog(message: Taken): boolean {
+    const { keepId, handler, isUpdate, at, name, isAfterWork } = message;
+    if (keepId !== true || handler !== "returned" || isUpdate || at <= this.#restedAt) return false;
+    const isWoken = this.#wakers?.names.has(name) === true && this.#isOfSeries(message);
+    return isWoken || isAfterWork || this.#working > 0;
+  }
+
+  /** The signals that a run starts with are delivered before its first step can start. */
+  #isDuringCall({ seq, at, handler, withStart, isInherited }: Taken): boolean {
+    const isFirst = isInherited === true || (seq === 1 && this.#executor.call.isStartedBySignal);
+    if (withStart !== true || isFirst || handler !== "returned") return false;
+    return this.#working > 0 && at > this.#calledAt;
+  }
+
+  /** True if the run has got several messages of this name, or its start allows for more runs. */
+  #isOfSeries({ seq, name }: Taken): boolean {
+    const { isStartedBySignal, startsAnew } = this.#executor.call;
+    return (this.#counts.get(name) ?? 0) > 1 || (seq === 1 && isStartedBySignal && startsAnew);
+  }
+
+  /** Called when something may come back for the signals that have arrived so far. */
+  #called(): void {
+    this.#calledAt = this.#clock;
+    if (this.#duringCall.length > 0) this.#duringCall = [];
+  }
+
+  /**
+   * Called when the function itself starts to sleep or to wait. Once messages have woken it from a
+   * condition, it rests only in another. That one has no timeout unless the first had: otherwise it
+   * is a delay within the work, like a sleep.
+   */
+  #maybeRest({ waitCall, work }: Operation): void {
+    const wakers = this.#wakers;
+    const isAlike = waitCall === "ctx.condition" && (work.type === "wait" || wakers?.isTimed);
+    if (wakers !== null && isAlike !== true) return;
+    this.#wakers = null;
+    this.#restedAt = this.#clock;
+    for (const range of this.#backlog.splice(0)) this.#file(range, range.at);
+  }
+
+  /** Called when a condition ends. `isOwn` is false for that of a handler. */
+  #conditionEnded({ work }: Operation, isOwn: boolean): void {
+    for (const message of this.#cause === null ? this.#justTaken : [this.#cause]) {
+      message.hasWoken = true;
+      if (!isOwn || message.handler === "none") continue;
+      this.#wakers ??= { names: new Set(), isTimed: false };
+      this.#wakers.names.add(message.name);
+      this.#wakers.isTimed = work.type === "timer";
+    }
+  }
+
   /** Called when a wait gets a message, or the handler that is called in `scope`. */
   taken(
-    { seq, behind, name, keepId }: Message,
+    { seq, behind, name, keepId, withStart, isInherited }: Message,
     scope: Scope | null = null,
     isUpdate = false,
   ): Taken {
@@ -188,16 +302,20 @@ export class TakenMessages {
       behind,
       name,
       keepId,
+      withStart,
+      isInherited,
       turn,
       isUpdate,
       at,
       isLate,
+      isAfterWork: this.#isEnding,
       scope,
       handler,
       calls: 0,
     };
     if (isLate) this.#earlyResult ??= call.encodeResult();
     this.#open.add(message);
+    if (!isUpdate) this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
     if (scope === null) this.#resting.push(message);
     else this.#handlers.set(scope.path, message);
     this.#cause = this.#justTaken.push(message) === 1 ? message : null;
@@ -212,7 +330,10 @@ export class TakenMessages {
     // follows.
     if (this.#justTaken.length === 1 && message.seq > 1) this.#justTaken.length = 0;
     // The answer to an update may pass on what earlier messages have left in memory.
-    if (message.isUpdate && end === "returned") this.#read();
+    if (message.isUpdate && end === "returned") {
+      this.#read();
+      this.#called();
+    }
     if (message.isUpdate || end === "failed") this.#open.delete(message);
     else this.#resting.push(message);
   }
@@ -227,6 +348,12 @@ export class TakenMessages {
     const cause = handler === null || this.#cause?.handler === "none" ? this.#cause : null;
     const isCleanUp = this.#isEnding;
     if (isRefused && !isCleanUp) return;
+    const { hasEffect } = WORK_KINDS[work.type];
+    const isWork = handler === null && !isRefused && (hasEffect || work.type === "child");
+    const isOwnWait = handler === null && !isCleanUp && operation.waitCall !== undefined;
+    if (isWork) this.#working += 1;
+    if (hasEffect || isOwnWait) this.#called();
+    if (isOwnWait) this.#maybeRest(operation);
     if (handler !== null) handler.calls += 1;
     if (cause !== null) {
       cause.calls += 1;
@@ -242,6 +369,7 @@ export class TakenMessages {
       at: this.#clock,
       isCleanUp,
       isRefused,
+      isWork,
       hasStarted: false,
     });
   }
@@ -268,15 +396,21 @@ export class TakenMessages {
    * message.
    */
   removed(operation: Operation): void {
-    this.#justTaken.length = 0;
     const call = this.#calls.get(operation);
-    if (call === undefined) return;
     const isStopped = (operation.scope.cancelledBy ?? operation.stoppedBy) !== null;
+    if (call !== undefined && !isStopped && operation.waitCall !== undefined) {
+      if (call.handler === null) this.#called();
+      if (operation.waitCall === "ctx.condition")
+        this.#conditionEnded(operation, call.handler === null);
+    }
+    this.#justTaken.length = 0;
+    if (call === undefined) return;
     if (!call.hasStarted && isStopped && this.#isEnding) return;
     // A call that ends otherwise counts as started. That includes a step that the code has given
     // up, as in a scope that timed out, because a replay cannot tell whether it had started.
     this.started(operation);
     this.#calls.delete(operation);
+    if (call.isWork) this.#working -= 1;
     const { type } = operation.work;
     if (this.#handlers.size > 0 && (WORK_KINDS[type].isWaiting || type === "child"))
       this.#wokenAt = this.#clock;
@@ -318,27 +452,42 @@ export class TakenMessages {
     for (const message of this.#justTaken) Object.assign(message, late);
   }
 
-  /**
-   * Returns the signals that were taken after the function had returned this result, and have led
-   * to no work of their own:
-   * - `doubtful`: a step or a call to another run may have read them from memory.
-   * - `unused`: nothing with an effect has.
-   * - `unread`: those of `unused` that no wait has got, and no other handler has seen. Only they
-   *   can be delivered again without harm.
-   */
-  tooLate(result: Uint8Array): LateMessages | null {
-    if (this.#earlyResult === null || Buffer.compare(this.#earlyResult, result) !== 0) return null;
-    const { readAt } = this.#unfinished(-1);
-    const late = { doubtful: [] as Range[], unused: [] as Range[], unread: [] as Range[] };
+  /** Returns the signals that may be lost if the run completes with this result. */
+  leftBy(result: Uint8Array): LeftSignals {
+    const { rules, graph } = this.#executor.call;
+    // If the result has changed since the return, the late signals have found their way into it.
+    const isSame = this.#earlyResult !== null && Buffer.compare(this.#earlyResult, result) === 0;
+    const readAt = isSame ? this.#unfinished(-1).readAt : Infinity;
+    const unread: Message[] = [];
+    const lost = new Map<UnhandledReason, Range[]>();
+    if (rules.passesOnStartSignals) lost.set("duringLastStep", [...this.#duringCall]);
     for (const message of this.#open) {
-      const { at, isLate, isUpdate, handler } = message;
-      if (!isLate || isUpdate) continue;
-      extend(at > readAt ? late.unused : late.doubtful, rangeOf(message));
-      if (at > Math.max(readAt, this.#wokenAt) && handler === "returned")
-        extend(late.unread, rangeOf(message));
+      const { at, isUpdate, handler, withStart } = message;
+      // The handlers of a graph are the engine's, and lose nothing.
+      if (isUpdate || (graph !== null && withStart !== true)) continue;
+      const isLate = isSame && message.isLate;
+      if (isLate && handler === "returned" && at > Math.max(readAt, this.#wokenAt))
+        unread.push(message);
+      const reason = this.#reasonOfLoss(message, { isLate, isUnused: at > readAt });
+      if (reason !== null) extend(lost.getOrInsert(reason, []), rangeOf(message));
     }
-    const unused = late.unused.map((range) => ({ ...range, reason: "afterReturn" as const }));
-    return { ...late, unused };
+    const named = [...lost].flatMap(([reason, ranges]) =>
+      ranges.map(({ from, through }) => ({ from, through, reason })),
+    );
+    return { unread, lost: named };
+  }
+
+  /** Returns null for a signal that the function has evidently used. */
+  #reasonOfLoss(
+    { handler, hasWoken, withStart, calls }: Taken,
+    { isLate, isUnused }: { readonly isLate: boolean; readonly isUnused: boolean },
+  ): UnhandledReason | null {
+    const isSeen = (handler === "none" || hasWoken === true) && calls === 0;
+    if (isLate && isUnused && (withStart === true || !isSeen)) return "afterReturn";
+    // Beside a run of older rules, a member may not know the newer reason.
+    if (isLate && !isSeen)
+      return this.#executor.call.rules.passesOnStartSignals ? "duringLastStep" : "afterReturn";
+    return handler === "running" ? "stoppedMidway" : null;
   }
 
   /**
@@ -390,13 +539,20 @@ export class TakenMessages {
         mayHaveStartedElsewhere: turn <= left.doubtedThrough,
         isSleeping: left.sleeping.has(message) && !hasMovedOn,
         isDelayed: handler === "none" && isInDelay && !hasMovedOn,
-        hasNameWithWork: this.#namesWithWork.get(message.name) === true,
+        needsWork:
+          this.#namesWithWork.get(message.name) === true ||
+          (delay?.work.type === "timer" && this.#isOfSeries(message)),
+        isInBacklog: this.#isInBacklog(message),
       };
       yield [rangeOf(message), facts];
     }
     for (const range of this.#used) yield [range, { mayBeUsed: true }];
     for (const range of this.#unused)
       yield [range, { mayBeUsed: range.from <= copiedThrough || left.readAt === Infinity }];
+    for (const range of this.#backlog) {
+      const mayBeUsed = range.from <= copiedThrough || range.at <= left.readAt;
+      yield [range, { mayBeUsed, isInBacklog: true }];
+    }
   }
 
   get #isEnding(): boolean {
@@ -455,7 +611,7 @@ function isInHandler({ handler }: Taken): boolean {
 }
 
 /** Appends messages to the last range if none lies in between, or if there are `max` ranges. */
-function extend(ranges: Range[], added: Range, max: number = Infinity): void {
+export function extend<T extends Range>(ranges: T[], added: T, max: number = Infinity): void {
   const last = ranges.at(-1);
   if (last === undefined || (last.through !== added.behind && ranges.length < max)) {
     ranges.push(added);
@@ -465,6 +621,7 @@ function extend(ranges: Range[], added: Range, max: number = Infinity): void {
   last.through = Math.max(last.through, added.through);
 }
 
-function rangeOf({ seq, behind }: Taken): Range {
+/** Returns the range of one message. */
+export function rangeOf({ seq, behind }: Message): Range {
   return { from: seq, through: seq, behind };
 }

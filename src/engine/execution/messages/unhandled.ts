@@ -17,10 +17,7 @@ import type { ReceivedSignal } from "./signals.ts";
 import { TakenMessages } from "./taken-messages.ts";
 
 /** The messages of an ended run that do not count as handled. */
-export interface MessageVerdict extends Pick<RunUnhandled, "unhandled" | "unknown"> {
-  /** True if the run has only kept some signals in memory, which gets a warning. */
-  readonly hasKept?: boolean | undefined;
-}
+export type MessageVerdict = Pick<RunUnhandled, "unhandled" | "unknown">;
 
 /**
  * Returns the tracker of a run's messages. It is created at the first message, so that other runs
@@ -52,7 +49,7 @@ export function unhandledIn({ continuation, signals }: MessagesHost): MessageRan
 export function unfinishedIn({ call, signals }: MessagesHost): MessageRange[] {
   if (call.graph !== null) return [];
   const judged = [...(signals.taken?.judge("continuedAsNew", -1) ?? [])];
-  const left = judged.flatMap(([range, fate]) => (fate === "inMemory" ? [] : range));
+  const left = judged.map(([range]) => range);
   return because("continuedAsNew", [...left, ...(signals.cancelledCalls ?? []).map(rangeOf)]);
 }
 
@@ -68,12 +65,10 @@ export function verdictOf(
   const { call, consumedThrough, run, signals } = executor;
   const unseen = { from: call.isCalled ? consumedThrough + 1 : 0, through: run.historyLength };
   const unhandled = [...unhandledIn(executor), ...because("neverReceived", [unseen])];
-  const verdict = { unhandled, unknown: [] as MessageRange[], hasKept: false };
+  const verdict = { unhandled, unknown: [] as MessageRange[] };
   const listed = new Set(signals.cancelledCalls);
   for (const [range, fate] of signals.taken?.judge(status, inheritedThrough) ?? []) {
-    if (listed.has(range.from)) continue;
-    if (fate === "inMemory") verdict.hasKept = true;
-    else verdict[fate].push(range);
+    if (!listed.has(range.from)) verdict[fate].push(range);
   }
   return verdict;
 }
@@ -100,6 +95,7 @@ export function callHandler<T>(
   received: ReceivedSignal,
   call: () => T,
 ): T {
+  executor.continuation.maybeBlock(received.name);
   const { consumedThrough, signals } = executor;
   const isLate = scope.cancelledBy !== null || executor.run.cancelRequested;
   const messages = messagesOf(executor);

@@ -6,7 +6,7 @@
  *
  * The other reasons need no rule, and are given where they are found:
  * - `neverReceived`, `handlerCancelled` and `continuedAsNew` in unhandled.ts;
- * - `afterReturn` in `TakenMessages.tooLate`;
+ * - `afterReturn` and `duringLastStep` in `TakenMessages.leftBy`, for a run that completes;
  * - `notReplayable` in engine/calls/messages/message-verdicts.ts, which also gives `neverReceived`
  *   to the messages that only a replay has passed to the function.
  *
@@ -18,13 +18,11 @@ import type { UnhandledReason } from "../../../model/base/unhandled-reason.ts";
 
 /**
  * What becomes of a message:
- * - `handled`: nothing is reported.
+ * - `handled`: nothing is reported, also if the run has only kept it as part of its state.
  * - `unhandled`: its id is freed, so that the sender can repeat it.
  * - `unknown`: it may have had an effect, so it keeps its id and an operator must decide.
- * - `inMemory`: the run has only kept it, which may be all that it needs. The leader logs a
- *   warning.
  */
-export type Fate = "handled" | "unhandled" | "unknown" | "inMemory";
+export type Fate = "handled" | "unhandled" | "unknown";
 
 /** The state of a run at its end. */
 export interface RunFacts {
@@ -70,8 +68,13 @@ export interface MessageFacts {
   readonly isSleeping?: boolean;
   /** True if a wait has got it, and the code after that wait was in a sleep or a condition. */
   readonly isDelayed?: boolean;
-  /** True if waits have got other signals of its name, and those have led to work. */
-  readonly hasNameWithWork?: boolean;
+  /**
+   * True if work was probably due after its delay: other signals of its name have led to work, or
+   * it is one of a series and the delay ends by itself.
+   */
+  readonly needsWork?: boolean;
+  /** True if its handler has only kept it, and the function has been at work ever since. */
+  readonly isInBacklog?: boolean;
 }
 
 interface Rule {
@@ -139,7 +142,8 @@ const RULES: readonly Rule[] = [
   },
   {
     reason: "runTimedOut",
-    applies: (message, run) => run.status === "timedOut" && (message.isInHandler || run.isBusy),
+    applies: (message, run) =>
+      run.status === "timedOut" && (message.isInHandler || message.isInBacklog || run.isBusy),
     unused: "unhandled",
     otherwise: "unknown",
   },
@@ -151,7 +155,14 @@ const RULES: readonly Rule[] = [
     applies: (message, run) =>
       message.hasOwnId &&
       (message.isInHandler ||
-        (message.isDelayed && (message.hasNameWithWork || run.status === "continuedAsNew"))),
+        (message.isDelayed && (message.needsWork || run.status === "continuedAsNew"))),
+    unused: "unhandled",
+    otherwise: "unknown",
+  },
+  {
+    // The signal may be in a list of jobs, and a repeat would be dropped as a duplicate.
+    reason: "runStopped",
+    applies: (message, run) => message.isInBacklog && run.status !== "continuedAsNew",
     unused: "unhandled",
     otherwise: "unknown",
   },
@@ -167,7 +178,7 @@ const RULES: readonly Rule[] = [
       (run.isBusy || message.isInHandler || message.isSleeping) &&
       !message.isStartSignal,
     unused: "unhandled",
-    otherwise: "inMemory",
+    otherwise: "handled",
   },
 ];
 
@@ -177,6 +188,6 @@ export function decide(
   run: RunFacts,
 ): { readonly fate: Fate; readonly reason?: UnhandledReason | undefined } {
   const rule = RULES.find(({ applies }) => applies(message, run));
-  if (rule === undefined) return { fate: "inMemory" };
+  if (rule === undefined) return { fate: "handled" };
   return { fate: message.mayBeUsed ? rule.otherwise : rule.unused, reason: rule.reason };
 }

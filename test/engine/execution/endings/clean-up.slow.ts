@@ -3,11 +3,12 @@
  * after it happened. Method: steps that take virtual time and write to a ledger, on one node that
  * replays after every event.
  */
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import type { StepContext, StepOptions } from "../../../../src/api/workflows/context.ts";
 import { type AnyWorkflow, defineWorkflow } from "../../../../src/api/workflows/definition.ts";
 import type { Saga } from "../../../../src/api/workflows/saga.ts";
 import { SagaFailedError, ScopeTimeoutError } from "../../../../src/errors/index.ts";
+import { OWN_COMMAND_LEVELS } from "../../../../src/model/commands/command-levels.ts";
 import { VirtualScheduler } from "../../../support/virtual-scheduler.ts";
 import { type Context } from "../../../support/workflows.ts";
 import { Harness, type LogLine, recordingLogger } from "../../support/harness.ts";
@@ -182,7 +183,8 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     expect(world.lines.filter(({ level }) => level === "warn")).toEqual([]);
   });
 
-  test("a message is left to the next run, with a warning, if continueAsNew may have got a copy of the state", async () => {
+  test("under rules 6, a message is left to the next run if continueAsNew may have got a copy of the state", async () => {
+    using _ = vi.spyOn(OWN_COMMAND_LEVELS, "rulesAt").mockReturnValue(6);
     const world = new World();
     await world.start(async (ctx) => {
       let total = 0;
@@ -197,8 +199,6 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     for (let sent = 0; sent < 2; sent += 1) await world.node.wait(world.run.signal("add"));
     await world.node.advance(5000);
     expect(new Set(world.log)).toEqual(new Set(["run 1", "run 2"]));
-    const warned = world.lines.filter(({ level }) => level === "warn");
-    expect(warned).toMatchObject([{ message: expect.stringContaining("waits for the next run") }]);
   });
 
   describe("a saga that is cancelled with an attempt in flight", () => {

@@ -4,14 +4,18 @@
  */
 import { defineWorkflow } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
-import { expect, test } from "vitest";
+import { assert, expect, test } from "vitest";
 
 test("an update that waits too long for the next run names the cause, and can be sent again", async () => {
   const counter = defineWorkflow({ name: "counter", version: 1 }, async (ctx, count: number) => {
     ctx.onUpdate("add", { handle: () => (count += 1) });
-    ctx.onSignal("slow", (scoped) => scoped.sleep("1m"));
+    ctx.onSignal("slow", (scoped) =>
+      scoped.step("slow", ({ attempt }) => void (attempt > 1 || assert.fail("busy")), {
+        retry: { initialInterval: "1m", maximumInterval: "1m" },
+      }),
+    );
     await ctx.waitForSignal("next");
-    return ctx.continueAsNew(count);
+    return ctx.continueAsNew(() => count);
   });
   await using runtime = await TestRuntime.open({ workflows: [counter] });
   const run = await runtime.startWorkflow(counter, 0);

@@ -35,7 +35,7 @@ export function defineSerial(world: PlayWorld): WorkflowDefinition<SerialInput, 
     // The list itself: handlers may still add to it.
     if (part === length % 6) return [part, poked];
     try {
-      return await ctx.continueAsNew({ seed, length, part: part + 1, poked });
+      return await ctx.continueAsNew(() => ({ seed, length, part: part + 1, poked }));
     } finally {
       await step("clean up", random.below(30));
     }

@@ -137,9 +137,9 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     },
   ),
   mutant("verdict: a late signal counts as used", "a page is never indexed, and nothing says so", {
-    file: "src/engine/leader/runs/run-ends.ts",
-    original: "[...unhandled, ...(late?.unused ?? [])]",
-    replacement: "unhandled",
+    file: "src/engine/execution/messages/unused-signals.ts",
+    original: "...lost,",
+    replacement: "...lost.slice(0, 0),",
     test: unused("a signal with start needs attention if the function %s"),
   }),
   mutant("verdict: left to a later replay", "new code ships an order again", {

@@ -94,7 +94,7 @@ describeModes(MODES, (mode, test) => {
     const shop = defineWorkflow({ name: "shop", version: 1 }, async (ctx, isOpen: boolean) => {
       if (!isOpen) return;
       await ctx.scope("open", (scoped) => till(scoped, booked));
-      await ctx.continueAsNew(false);
+      await ctx.continueAsNew(() => false);
     });
     await using runtime = await openIn(mode, [shop]);
     const run = await runtime.startWorkflow(shop, true);

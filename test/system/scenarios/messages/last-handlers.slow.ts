@@ -186,20 +186,27 @@ describeModes(MODES, (mode, test) => {
 
   for (const form of ["function", "value"] as const) {
     test(`an assignment after continueAsNew with a ${form} is ${form === "value" ? "warned of" : "carried over"}`, async () => {
-      const wallet = defineWorkflow({ name: "wallet", version: 1 }, async (ctx, from: number) => {
-        if (ctx.runNumber > 1) return from;
-        const balance = await ctx.replicatedVar("balance", from);
-        ctx.onSignal("payOut", async (own) => {
-          await own.sleep("3m");
-          await balance.update((before) => before - 1);
-          await balance.update((before) => before - 1);
-        });
-        await ctx.sleep("1m");
-        return ctx.continueAsNew(form === "value" ? balance.value : () => balance.value);
-      });
+      const wallet = defineWorkflow(
+        { name: "wallet", version: 1 },
+        async (ctx, from: { balance: number }) => {
+          if (ctx.runNumber > 1) return from.balance;
+          const balance = await ctx.replicatedVar("balance", from.balance);
+          ctx.onSignal("payOut", async (own) => {
+            await own.sleep("3m");
+            await balance.update((before) => before - 1);
+            await balance.update((before) => before - 1);
+          });
+          await ctx.sleep("1m");
+          // The run's own input does not block it, although the handler does not change that
+          // object.
+          const next = () => Object.assign(from, { balance: balance.value });
+          return ctx.continueAsNew(form === "value" ? next() : next);
+        },
+      );
       const lines: LogLine[] = [];
       await using runtime = await openIn(mode, [wallet], { logger: recordingLogger(lines) });
-      expect(await runtime.runWorkflow(wallet, 10, PAY_OUT)).toBe(form === "value" ? 10 : 8);
+      const left = await runtime.runWorkflow(wallet, { balance: 10 }, PAY_OUT);
+      expect(left).toBe(form === "value" ? 10 : 8);
       if (mode.name === "M1" || mode.name === "M1 replay") {
         const warned = form === "value" ? [expect.stringContaining("variable was assigned")] : [];
         expect([...new Set(warnings(lines))]).toEqual(warned);

@@ -169,12 +169,15 @@ test("a plain signal follows the signal with start before it into the next run",
   expect(runtime.warnings()).toEqual([]);
 });
 
-test("an item that a step of the last handler may have read is not booked again, and gets a warning", async () => {
+test("an item that a step of the last handler may have read is not booked again, and needs attention", async () => {
   await using runtime = await open(listingCartOf(() => {}, slowStep));
   await returnedCart(runtime);
   await addTo(runtime, "b");
-  expect(await runtime.newest()).toMatchObject({ runNumber: 1, needsLook: null });
-  expect(runtime.warnings()).toContainEqual(expect.stringContaining("may not have been used"));
+  expect(await runtime.newest()).toMatchObject({
+    runNumber: 1,
+    needsLook: "messages",
+    unhandledMessages: [{ name: "add", reason: "duringLastStep", mayBeHandled: true }],
+  });
 });
 
 test.each([

@@ -136,7 +136,7 @@ test("a signal is delivered again if its run is cancelled after an assignment", 
   expect(runtime.executions("index")).toBe(1);
 });
 
-test("cancelled counters need no attention, and their workflow gets one warning", async () => {
+test("cancelled counters need no attention", async () => {
   const { send, ended, warnings } = await open(async (ctx) => {
     const count = await ctx.replicatedVar("count", 0);
     ctx.onSignal("page", () => count.set(count.value + 1));
@@ -152,7 +152,7 @@ test("cancelled counters need no attention, and their workflow gets one warning"
     await Promise.all([send(-id), run.cancel()]);
     expect(await ended(run)).toMatchObject({ status: "cancelled", needsLook: null });
   }
-  expect(warnings()).toEqual([expect.stringContaining("only kept in memory")]);
+  expect(warnings()).toEqual([]);
 });
 
 test("a signal that an update has handed out keeps its id when the run fails", async () => {

@@ -152,7 +152,7 @@ describeModes(MODES, (mode, test) => {
       });
       if (before.length > 0) return seen;
       await ctx.condition(() => seen.length > 0);
-      return ctx.continueAsNew(seen);
+      return ctx.continueAsNew(() => seen);
     });
     await using runtime = await openIn(mode, [workflow]);
     const run = await runtime.startWorkflow(workflow, []);

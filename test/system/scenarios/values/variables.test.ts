@@ -91,7 +91,8 @@ describeModes(MODES, (mode, test) => {
         await balance.update((before) => before + cents);
       });
       await ctx.condition(() => isDone);
-      return ctx.continueAsNew(balance.value);
+      const { value } = balance;
+      return ctx.continueAsNew(() => value);
     });
     await using runtime = await openIn(mode, [workflow]);
     const run = await runtime.startWorkflow(workflow, 100);
