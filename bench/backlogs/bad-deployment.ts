@@ -26,10 +26,9 @@ function open(dataDir: string, firstStep: string): Promise<WorkflowRuntime> {
     waiting += 1;
     await ctx.waitForSignal("renew");
   });
-  const production = { nonDurableAwait: "warn", verifyDeterminism: "sampled" } as const;
   const options = { dataDir, idleEviction: "1s", logLevel: "silent" } as const;
   waiting = 0;
-  return WorkflowRuntime.open({ ...production, ...options, workflows: [plan] });
+  return WorkflowRuntime.open({ ...options, workflows: [plan] });
 }
 
 async function until(isReached: () => boolean | Promise<boolean>): Promise<void> {

@@ -75,7 +75,6 @@ async function measureDays(count: number, minutes: number): Promise<Figure[]> {
     idleEviction: "100ms",
     replay: "onEviction",
     verifyDeterminism: "sampled",
-    nonDeterministicCall: "off",
   });
   const figures: Figure[] = [];
   const add = (metric: string, value: number, unit: string): void => {

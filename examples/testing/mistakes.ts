@@ -21,11 +21,7 @@ const invoice = defineWorkflow({ name: "invoice", version: 1 }, async (ctx) => {
   await ctx.step("pay", () => console.log(`paid ${id}`));
 });
 
-// Without the option, the guard only warns.
-const runtime = await TestRuntime.open({
-  workflows: [invoice],
-  nonDeterministicCall: "error",
-});
+const runtime = await TestRuntime.open({ workflows: [invoice] });
 runtime.events.on("runBlocked", ({ error }) => console.log(`blocked: ${error.message}`));
 await runtime.startWorkflow(invoice);
 await runtime.sleep("31d");

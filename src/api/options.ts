@@ -36,6 +36,12 @@ const REPLACEMENTS: ReadonlyArray<readonly [key: string, replacement: string]> =
   ["retryDelay", "retry.initialInterval"],
 ];
 
+/** Keys of earlier releases that nothing replaces, and what their users need to know. */
+const REMOVED: ReadonlyMap<string, string> = new Map([
+  ["nonDurableAwait", "such an await blocks its run; move it into ctx.step()"],
+  ["nonDeterministicCall", "such a call blocks its run; exempt a harmless one with unguarded()"],
+]);
+
 /**
  * Checks that `value` is an object with known keys only, and returns it; `{}` for undefined.
  *
@@ -68,12 +74,13 @@ export function unknownKeyError(field: string, key: string, keys: KnownKeys): In
   const owner = field.replace(/:? options$/, "");
   const replacement = replacementOf(key, keys.known) ?? keys.advice;
   const advice = replacement === undefined ? "" : `; write ${replacement}`;
+  const removal = REMOVED.has(key) ? `. Remove it: ${REMOVED.get(key)}` : "";
   const lead = keys.known.length === 1 ? "Its only option is" : "Its options are";
   const known =
     keys.known.length === 0 ? "It takes no options here" : `${lead} ${keys.known.join(", ")}`;
   return new InvalidArgumentError({
     field: `${field}.${key}`,
-    message: `${owner} has no option ${JSON.stringify(key)}${advice}. ${known}`,
+    message: `${owner} has no option ${JSON.stringify(key)}${removal || advice}. ${known}`,
   });
 }
 

@@ -306,8 +306,8 @@ export class NonDurableAwaitError extends RaftworkError {
 }
 
 /**
- * The workflow function calls a clock, a random number generator, a timer or `fetch`. It is a
- * warning, or blocks the run on this node.
+ * The workflow function calls a clock, a random number generator, a timer or `fetch`. It blocks
+ * the run, or is a warning if the call may be harmless.
  */
 export class NonDeterministicCallError extends RaftworkError {
   readonly code = "ERR_NON_DETERMINISTIC_CALL";

@@ -13,6 +13,7 @@ import {
   describeDefinition,
 } from "../api/workflows/definition.ts";
 import { noGuard } from "../engine/execution/base/run-guard.ts";
+import { CallGuard } from "../engine/execution/checks/call-guard.ts";
 import type { DeterminismMismatch } from "../engine/execution/checks/verification.ts";
 import type { ExecutorSettings } from "../engine/execution/executor-owner.ts";
 import type { RegisteredWorkflow } from "../engine/execution/operations/registry.ts";
@@ -59,6 +60,7 @@ const SETTINGS: ExecutorSettings = {
  *
  * @throws {NonDeterminismError} if the code takes a different path than the history.
  * @throws {NonDurableAwaitError} if the code awaits something that cannot be replayed.
+ * @throws {NonDeterministicCallError} if the function reads a clock or draws a random number.
  * @throws {InvalidArgumentError} if the argument is not a history, or belongs to another workflow
  * or version.
  * @example
@@ -122,7 +124,11 @@ export function openReplay(
   return new ReplayedRun({
     run: { ...runOf(events, runNumber), suspendedThrough },
     definition,
-    settings: SETTINGS,
+    // Only what would block the run in production counts, because the module may be a bundle.
+    settings: {
+      ...SETTINGS,
+      callGuard: new CallGuard({ isProduction: true, turnsMax: Infinity, logger: null }),
+    },
     scheduler: systemScheduler,
     guard: noGuard,
   });

@@ -48,9 +48,7 @@ export interface TestRuntimeOptions<L = Logger>
     | "interceptors"
     | "redactErrors"
     | "replay"
-    | "nonDurableAwait"
     | "verifyDeterminism"
-    | "nonDeterministicCall"
     | "idleEviction"
     | "checkSleepingRuns"
     | "maxResidentRuns"
@@ -88,9 +86,7 @@ export const TEST_OPTIONS: { readonly known: readonly string[] } = {
     "workflows",
     "interceptors",
     "replay",
-    "nonDurableAwait",
     "verifyDeterminism",
-    "nonDeterministicCall",
     "idleEviction",
     "checkSleepingRuns",
     "maxResidentRuns",

@@ -9,9 +9,8 @@ const lamp: Order = { item: "lamp", cents: 4200 };
 async function openRuntime(): Promise<TestRuntime> {
   const runtime = await TestRuntime.open({
     workflows: [order],
-    // These two options find code that a restart would break.
+    // This option finds code that a restart would break.
     replay: "always",
-    nonDeterministicCall: "error",
   });
   runtime.mockStep("charge", () => {});
   return runtime;

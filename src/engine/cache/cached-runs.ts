@@ -494,7 +494,7 @@ export class CachedRuns {
   }
 
   /**
-   * Notes why a run is blocked, and frees its part of the reserve. With `nonDurableAwait: "warn"`,
+   * Notes why a run is blocked, and frees its part of the reserve. If it may make foreign awaits,
    * that is long after it has settled.
    */
   blocked(slot: RunSlot, error: Error): void {

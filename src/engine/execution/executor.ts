@@ -7,7 +7,7 @@
  *
  * Invariants: events are consumed in order of seq, each once; an operation is settled by a history
  * event, or by local state derived from the history; the function changes nothing outside of its
- * turns (except with `nonDurableAwait: "warn"`); once the executor is dropped, its function has no
+ * turns (unless `allowsForeignAwaits`); once the executor is dropped, its function has no
  * effect.
  *
  * A *non-durable* or *foreign* await is one of anything but a context call. The function then
@@ -29,8 +29,8 @@ import { RunPause } from "./base/run-pause.ts";
 import type { RunProgress } from "./base/run-progress.ts";
 import type { TurnTaker } from "./base/turn-queue.ts";
 import { captureCallSite, describeCallSite } from "./checks/call-site.ts";
-import { divergenceError, nonDurableAwaitError } from "./checks/divergence.ts";
-import { isCheckedFromStart, RunChecks } from "./checks/run-checks.ts";
+import { addNextCall, divergenceError, nonDurableAwaitError } from "./checks/divergence.ts";
+import { checksFromStart, RunChecks } from "./checks/run-checks.ts";
 import { Patches } from "./code-changes/patches.ts";
 import type { ContextHost } from "./context/context-host.ts";
 import { WorkWatch } from "./context/dropped-work.ts";
@@ -133,7 +133,7 @@ export class RunExecutor implements TurnTaker, ContextHost {
     this.call = new FunctionExecution(this, fn);
     this.signals = new Signals(this.call);
     this.owner = owner;
-    this.#observer = isCheckedFromStart(this.settings, runId) ? new RunChecks(this) : null;
+    this.#observer = checksFromStart(this);
     this.#delivery = new Delivery(this);
   }
 
@@ -230,7 +230,7 @@ export class RunExecutor implements TurnTaker, ContextHost {
     if (this.#state !== "idle") return false;
     if (!this.pause.defersEvents && (this.events.length > 0 || this.call.ending !== null))
       return false;
-    return !this.#awaitsForeign;
+    return !this.awaitsForeign;
   }
 
   /**
@@ -240,6 +240,27 @@ export class RunExecutor implements TurnTaker, ContextHost {
   get isInTurn(): boolean {
     if (this.#state === "turn" || this.#state === "evaluating") return true;
     return this.#state === "ready" && (this.#evaluated !== null || this.#kept !== null);
+  }
+
+  /**
+   * True for a run of earlier replay rules in production. It may have passed a foreign await, which
+   * its replay must then pass too.
+   */
+  get allowsForeignAwaits(): boolean {
+    return this.settings.nonDurableAwait === "warn" && !this.call.rules.blocksNonDeterminism;
+  }
+
+  /**
+   * True if the run is not over, yet waits for nothing that the log could deliver. So its code must
+   * be in a non-durable await.
+   */
+  get awaitsForeign(): boolean {
+    if (this.operations.awaitable > 0) return false;
+    const { isCalled, ending, hasEnded } = this.call;
+    if (!isCalled || ending !== null) return false;
+    // The exception is a function that waits forever on purpose, and whose handlers wait for
+    // messages.
+    return hasEnded || this.signals.handlers === 0 || this.signals.running > 0;
   }
 
   /** Queues the next history event. The caller must not change its bytes afterwards. */
@@ -329,7 +350,7 @@ export class RunExecutor implements TurnTaker, ContextHost {
     }
     this.#state = "idle";
     if (this.call.throws?.maybeBlock() === true) return;
-    if (this.#awaitsForeign) {
+    if (this.awaitsForeign) {
       this.#onNonDurableAwait();
       // Unless non-durable awaits are allowed, the run is blocked at this point.
       if (isHalted(this.#state)) return;
@@ -354,11 +375,13 @@ export class RunExecutor implements TurnTaker, ContextHost {
   enter(call: string): void {
     if (this.#state === "turn") {
       // oxlint-disable-next-line typescript/unbound-method -- not called: only marks where the stack starts
-      this.#observer?.called(this.enter);
+      this.#observer?.called(this.enter, call);
       return;
     }
     const where = outsideOfTurn(this, this.#closedStatus);
     if (where !== null) throw new ContextMisuseError({ call, where });
+    // oxlint-disable-next-line typescript/unbound-method -- as above
+    if (this.#blockedBy !== null) addNextCall(this.#blockedBy, this.enter);
   }
 
   /**
@@ -507,19 +530,6 @@ export class RunExecutor implements TurnTaker, ContextHost {
 
   // ---- private
 
-  /**
-   * True if the run is not over, yet waits for nothing that the log could deliver. So its code must
-   * be in a non-durable await.
-   */
-  get #awaitsForeign(): boolean {
-    if (this.operations.awaitable > 0) return false;
-    const { isCalled, ending, hasEnded } = this.call;
-    if (!isCalled || ending !== null) return false;
-    // The exception is a function that waits forever on purpose, and whose handlers wait for
-    // messages.
-    return hasEnded || this.signals.handlers === 0 || this.signals.running > 0;
-  }
-
   #evaluateConditions(conditions: Conditions): void {
     // Conditions wait while `ctx.patched` needs an answer. Without the marker, the code after it
     // would have run before they are evaluated, and adding a marker must not change that order.
@@ -555,7 +565,7 @@ export class RunExecutor implements TurnTaker, ContextHost {
    * `foreignAwaitMs` to create the operation.
    */
   #waitForKey(event: RunEvent, key: string): void {
-    if (this.settings.nonDurableAwait === "error") {
+    if (!this.allowsForeignAwaits) {
       this.block(this.divergence(event.seq, key));
       return;
     }
@@ -597,8 +607,10 @@ export class RunExecutor implements TurnTaker, ContextHost {
   }
 
   #onNonDurableAwait(): void {
-    if (this.settings.nonDurableAwait === "warn") this.useObserver().awaitedForeign();
-    else this.block(nonDurableAwaitError(this));
+    if (this.allowsForeignAwaits) return this.useObserver().awaitedForeign();
+    // The errors of the workflow's later runs then name the line of their last context call.
+    this.settings.callGuard?.watchAll(this.call.fn);
+    this.block(nonDurableAwaitError(this));
   }
 
   #halt(state: "blocked" | "closed" | "dropped"): void {
@@ -621,15 +633,17 @@ export class RunExecutor implements TurnTaker, ContextHost {
 function outsideOfTurn(executor: RunExecutor, closedStatus: string | null): string | null {
   const { state, owner } = executor;
   const isInStep = owner.hasClosures(executor.run);
-  // The calls of a dropped function are ignored. But a call from one of its steps, which may still
-  // be running, is a misuse.
-  if (state === "dropped" && !isInStep) return null;
+  // The calls of a dropped or blocked function are ignored, because an error would run its `catch`,
+  // perhaps in an endless loop. But a call from one of its steps, which may still be running, is a
+  // misuse.
+  if ((state === "dropped" || state === "blocked") && !isInStep) return null;
   if (state === "evaluating") return "inside the predicate of a condition";
   if (state === "querying") {
     return "inside the handler of a query, the validator of an update or ctx.whenLive";
   }
   if (closedStatus !== null) return `after the run's end (${closedStatus})`;
   if (isInStep) return "inside a step";
-  if (state === "blocked") return "while the run is blocked on this node";
-  return executor.isActing() ? null : "after awaiting something that is not a context call";
+  // The function is back from a foreign await, which blocks the run unless that is allowed.
+  executor.isActing();
+  return null;
 }

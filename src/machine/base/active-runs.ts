@@ -12,7 +12,12 @@ import {
   SCHEDULE_START_ERROR,
   SCHEDULE_WORKFLOW,
 } from "../../model/base/names.ts";
-import { DEAD_LETTERS_KEY, LONG_HISTORY_KEY, START_KEY } from "../../model/commands/command.ts";
+import {
+  DEAD_LETTERS_KEY,
+  FINDING_KEY,
+  LONG_HISTORY_KEY,
+  START_KEY,
+} from "../../model/commands/command.ts";
 import {
   decodeQueueStarts,
   parseQueueKey,
@@ -536,6 +541,8 @@ export class NeedsLookIndex {
    * to retry or discard.
    */
   readonly dead: Set<ActiveRun> = new Set();
+  /** Active runs that the guard has blocked or marked for a non-deterministic call. */
+  readonly found: Set<ActiveRun> = new Set();
   /** Active runs that have parked steps, each with the number of those steps. */
   readonly parked: Map<ActiveRun, number> = new Map();
   readonly #retrying = new ChurnSet<ActiveRun>();
@@ -573,6 +580,8 @@ export class NeedsLookIndex {
   ): void {
     if (now?.key === DEAD_LETTERS_KEY) this.dead.add(run);
     else if (before?.key === DEAD_LETTERS_KEY) this.dead.delete(run);
+    if (now?.key === FINDING_KEY) this.found.add(run);
+    else if (before?.key === FINDING_KEY) this.found.delete(run);
     if (now?.key === LONG_HISTORY_KEY) this.long.add(run);
     else if (before?.key === LONG_HISTORY_KEY) this.long.delete(run);
     if (now?.progress?.isParked !== before?.progress?.isParked) {
@@ -618,6 +627,7 @@ export class NeedsLookIndex {
     if (this.parked.size > 0) this.parked.delete(run);
     if (this.full.size > 0) this.full.delete(run);
     if (this.long.size > 0) this.long.delete(run);
+    if (this.found.size > 0) this.found.delete(run);
     if (this.dead.size > 0) this.dead.delete(run);
     if (this.#blockedSchedules.size > 0) this.#blockedSchedules.delete(run);
     if (this.failingSchedules.size > 0) this.failingSchedules.delete(run);

@@ -7,7 +7,7 @@
  * the root is a resource from which the inherited stores are removed. Caveat: where that fails
  * (Bun, Deno), it has the context in which the package was loaded.
  */
-import { AsyncResource } from "node:async_hooks";
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 
 const TYPE = "raftwork";
 /**
@@ -27,9 +27,18 @@ for (const key of Object.getOwnPropertySymbols(root)) {
 
 /**
  * `isAtRoot` is true inside {@link atRoot}. Entering the root takes eight calls, which nested uses
- * save. `isWorkflowCode` is true while the call guard reports calls.
+ * save.
  */
-export const position = { isAtRoot: false, isWorkflowCode: false };
+export const position = { isAtRoot: false };
+
+/**
+ * True in the code of a workflow that the call guard watches, and in the continuations of its
+ * promises. The function may also resolve a promise of the application or of a step, whose
+ * continuation then runs in the same turn. That code is free to read clocks, so the two must be
+ * told apart. Promise hooks could do that too, but once used they slow every `await` of the
+ * process.
+ */
+export const workflowCode: AsyncLocalStorage<boolean> = new AsyncLocalStorage();
 
 /**
  * Calls the engine's `fn` in the empty context. Not for user code: with `--no-async-context-frame`,
@@ -53,13 +62,12 @@ export function detached<T>(fn: () => T): T;
 export function detached<T, A>(fn: (argument: A) => T, argument: A): T;
 export function detached<T>(fn: (argument: unknown) => T, argument?: unknown): T {
   const resource = atRoot(newResource, TYPE);
-  const { isAtRoot, isWorkflowCode } = position;
-  position.isAtRoot = position.isWorkflowCode = false;
+  const { isAtRoot } = position;
+  position.isAtRoot = false;
   try {
     return resource.runInAsyncScope(fn, undefined, argument);
   } finally {
     position.isAtRoot = isAtRoot;
-    position.isWorkflowCode = isWorkflowCode;
   }
 }
 
@@ -74,13 +82,7 @@ export function detached<T>(fn: (argument: unknown) => T, argument?: unknown): T
  * ```
  */
 export function unguarded<T>(fn: () => T): T {
-  const { isWorkflowCode } = position;
-  position.isWorkflowCode = false;
-  try {
-    return fn();
-  } finally {
-    position.isWorkflowCode = isWorkflowCode;
-  }
+  return workflowCode.getStore() === true ? workflowCode.run(false, fn) : fn();
 }
 
 function newResource(type: string): AsyncResource {

@@ -34,8 +34,6 @@ describe.each(MODES)("$name, replay $replay", ({ ai, mock, replay }) => {
     await using runtime = await TestRuntime.open({
       workflows: [workflow],
       replay,
-      nonDurableAwait: "error",
-      nonDeterministicCall: "error",
     });
     const result = await runtime.runWorkflow(workflow);
     look?.(runtime);
@@ -382,8 +380,6 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     await using runtime = await TestRuntime.open({
       workflows: [keeping, smooth],
       replay: "always",
-      nonDurableAwait: "error",
-      nonDeterministicCall: "error",
     });
     const reported: string[] = [];
     runtime.events.on("determinismMismatch", ({ key }) => reported.push(key));

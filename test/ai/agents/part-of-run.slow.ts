@@ -30,7 +30,7 @@ describe.each(SDKS)("$name", ({ ai, mock }) => {
     { stepDefaults, cancel }: { stepDefaults?: StepOptions; cancel?: boolean } = {},
   ) {
     const workflow = defineWorkflow({ name: "agent", version: 1, stepDefaults }, fn);
-    const options = { replay: "always", nonDurableAwait: "error" } as const;
+    const options = { replay: "always" } as const;
     await using runtime = await TestRuntime.open({ workflows: [workflow], ...options });
     const started = await runtime.startWorkflow(workflow, undefined);
     if (cancel === true) {

@@ -2,10 +2,12 @@
  * Goal: blocked runs take no room from healthy ones, and behave the same after they have left the
  * cache. Method: a deployment renames the first step of version 1, whose runs then wake.
  */
+
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/workflows/definition.ts";
 import { TestCluster } from "../../../src/testing/test-cluster.ts";
 import { TestRuntime } from "../../../src/testing/test-runtime.ts";
+import { allowForeignAwaits } from "../../support/nodes/production.ts";
 import { type LogLine, recordingLogger } from "../../support/recording-logger.ts";
 import { range } from "../../support/suite.ts";
 
@@ -21,16 +23,17 @@ function release(first: string) {
   });
 }
 
-describe.each(["warn", "error"] as const)("with nonDurableAwait %s", (nonDurableAwait) => {
+describe.each([true, false])("with foreign awaits allowed: %s", (isAllowed) => {
   test.each(["24h", "25h"] as const)(
     "healthy runs that are due after %s are on time, although more runs are blocked than the cache holds",
     async (due) => {
+      if (isAllowed) allowForeignAwaits();
       const healthy = defineWorkflow({ name: "plan", version: 2 }, async (ctx) => {
         await ctx.sleep(due);
         await ctx.step("renew", () => {});
       });
       const logger = recordingLogger([]);
-      const options = { logger, maxResidentRuns: 20, nonDurableAwait };
+      const options = { logger, maxResidentRuns: 20 };
       await using runtime = await TestRuntime.open({
         ...options,
         workflows: [release("create"), healthy],

@@ -3,11 +3,13 @@
  * operator who looks at its report executes the new code. Method: twenty runs sleep, other code is
  * deployed, and no run is due.
  */
+
 import { describe, expect, test } from "vitest";
 import type { WorkflowContext } from "../../../src/api/workflows/context.ts";
 import { defineWorkflow } from "../../../src/api/workflows/definition.ts";
 import { TestCluster } from "../../../src/testing/test-cluster.ts";
 import { TestRuntime, type TestRuntimeOptions } from "../../../src/testing/test-runtime.ts";
+import { allowForeignAwaits } from "../../support/nodes/production.ts";
 import { type LogLine, recordingLogger } from "../../support/recording-logger.ts";
 import { range } from "../../support/suite.ts";
 
@@ -156,14 +158,15 @@ const GOOD: { change: string; before: Body; after?: Body }[] = [
 ];
 
 describe.each([
-  { kind: "one node", Kit: TestRuntime, nonDurableAwait: "error" },
-  { kind: "one node in production", Kit: TestRuntime, nonDurableAwait: "warn" },
-  { kind: "three nodes", Kit: TestCluster, nonDurableAwait: "error" },
-] as const)("on $kind", ({ Kit, nonDurableAwait }) => {
+  { kind: "one node", Kit: TestRuntime, isOld: false },
+  { kind: "one node in production, with runs of 0.7.0", Kit: TestRuntime, isOld: true },
+  { kind: "three nodes", Kit: TestCluster, isOld: false },
+] as const)("on $kind", ({ Kit, isOld }) => {
   test.each(BAD)(
     "a deployment that $change is reported without any effect, until it is rolled back",
     async ({ before, after, reason }) => {
-      await using app = await sleepers(Kit, before, { nonDurableAwait });
+      if (isOld) allowForeignAwaits();
+      await using app = await sleepers(Kit, before);
       const lengths = await app.lengths();
       await app.deploy(after);
       const rootCause = expect.stringMatching(/sample: 20 runs sleep .*raftwork replay/);
@@ -187,7 +190,8 @@ describe.each([
   );
 
   test.each(GOOD)("$change is not reported", async ({ before, after = before }) => {
-    await using app = await sleepers(Kit, before, { nonDurableAwait });
+    if (isOld) allowForeignAwaits();
+    await using app = await sleepers(Kit, before);
     const lengths = await app.lengths();
     await app.deploy(after);
     expect(app.replayed.size).toBe(8);
@@ -294,13 +298,14 @@ test("a workflow that is registered long after the election is checked then", as
   expect(await app.flagged()).toHaveLength(8);
 });
 
-test("in production, a function that awaits something else before its sleep is not reported", async () => {
+test("in production, a run of 0.7.0 that awaits something else before its sleep is not reported", async () => {
   const pause: Body = () => new Promise((resolve) => setImmediate(resolve));
   const listens: Body = (ctx, step) => {
     ctx.onSignal("note", () => {});
     return changed(sleeps, pause)(ctx, step);
   };
-  await using app = await sleepers(TestRuntime, listens, { nonDurableAwait: "warn" });
+  allowForeignAwaits();
+  await using app = await sleepers(TestRuntime, listens);
   await app.deploy(listens);
   expect([app.replayed.size, await app.flagged()]).toEqual([8, []]);
 });

@@ -39,7 +39,6 @@ const KNOWN: Readonly<Record<keyof RuntimeOptions, fc.Arbitrary<unknown>>> = {
   logger: fc.constant(silentLogger),
   logLevel: fc.constantFrom("warn", "silent"),
   replay: fc.constantFrom("always", "onEviction"),
-  nonDurableAwait: fc.constantFrom("warn", "error"),
   verifyDeterminism: fc.constantFrom("always", "sampled", "off"),
   turnTimeout: duration,
   onStuckTurn: fc.constantFrom("report", "exit"),

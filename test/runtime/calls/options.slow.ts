@@ -11,16 +11,7 @@ import { makeWorld, openNode, type World, within } from "../support/virtual-node
 
 const MEBIBYTE = 1024 * 1024;
 const echo = defineWorkflow({ name: "echo", version: 1 }, async (_ctx, value: unknown) => value);
-const foreign = defineWorkflow({ name: "foreign", version: 1 }, async (ctx) => {
-  // Past the end of its turn, which lasts for one round of the loop in virtual time.
-  for (let round = 0; round < 4; round += 1) {
-    await new Promise<void>((resolve) => {
-      setImmediate(resolve);
-    });
-  }
-  return ctx.step("after", () => "went on");
-});
-const ALL: readonly AnyWorkflow[] = [echo, foreign];
+const ALL: readonly AnyWorkflow[] = [echo];
 
 async function codeOf(world: World, promise: Promise<unknown>): Promise<string | undefined> {
   const error: unknown = await within(world, promise).then(
@@ -124,31 +115,6 @@ test("payloadBytesMax: frames grow with it", async () => {
 });
 
 describe("execution", () => {
-  test.each(["error", "warn"] as const)("nonDurableAwait: %s", async (nonDurableAwait) => {
-    const world = makeWorld();
-    const lines: string[] = [];
-    const runtime = await openNode(world, {
-      workflows: ALL,
-      runtime: { nonDurableAwait },
-      logger: recorder(lines),
-    });
-    const blocked: string[] = [];
-    runtime.events.on("runBlocked", ({ error }) => blocked.push(error.name));
-    const run = await within(world, runtime.startWorkflow(foreign));
-    if (nonDurableAwait === "warn") {
-      expect(await within(world, run.waitForCompletion())).toBe("went on");
-      expect(blocked).toEqual([]);
-      expect(lines.some((line) => line.startsWith("warn the function awaits something"))).toBe(
-        true,
-      );
-    } else {
-      await world.scheduler.run({ untilMs: world.scheduler.now() + 1000 });
-      expect(blocked).toEqual(["NonDurableAwaitError"]);
-      expect((await within(world, run.describe())).waitingFor).toBe("blocked");
-    }
-    await within(world, runtime.close());
-  });
-
   test("logger: lines name node, group and run", async () => {
     const logging = defineWorkflow({ name: "logging", version: 1 }, async (ctx) => {
       ctx.logger.info({ at: 1 }, "in the body");

@@ -544,7 +544,6 @@ describe("options", () => {
       [{ dataDir, logLevel: "loud" }, "logLevel"],
       [{ dataDir, logger: {} }, "logger"],
       [{ dataDir, logger: silentLogger, logLevel: "info" }, "logLevel"],
-      [{ dataDir, nonDurableAwait: "no" }, "nonDurableAwait"],
       [{ dataDir, callTimeout: -5 }, "callTimeout"],
       [{ dataDir, lockTimeout: "1 month" }, "lockTimeout"],
       [{ dataDir, closeOn: ["SIGKILL"] }, "closeOn[0]"],
@@ -578,9 +577,9 @@ describe("options", () => {
       nonDurableAwait: "warn",
       verifyDeterminism: "sampled",
     });
-    const options = { dataDir, nonDurableAwait: "error", nodeId: undefined } as const;
-    expect(checkOptions(options, { NODE_ENV: "production" }).execution).toMatchObject({
-      nonDurableAwait: "error",
-    });
+  });
+
+  test.each(["nonDurableAwait", "nonDeterministicCall"])("%s is refused with its edit", (key) => {
+    expect(() => checkOptions({ dataDir, [key]: "warn" }, {})).toThrow(`"${key}". Remove it: `);
   });
 });

@@ -39,9 +39,8 @@ function evaluate(source: string): Promise<unknown> {
   return output(Child.evaluate(PRELUDE + source, { cwd: root, env }, ["--no-warnings"]));
 }
 
-test("neither the import nor a runtime without the guard changes anything", async () => {
+test("the import changes nothing", async () => {
   const source = `
-    await run({ nonDeterministicCall: "off" });
     console.log(members().filter((value, at) => !Object.is(value, before[at]) || at >= before.length).length);`;
   expect(await evaluate(source)).toBe(0);
 });
@@ -56,7 +55,7 @@ test.each([
     ${set};
     await run({});
     mock.reset();
-    console.log(JSON.stringify([existsSync === loaded[0], timer === loaded[1], await run({ nonDeterministicCall: "error" })]));`;
+    console.log(JSON.stringify([existsSync === loaded[0], timer === loaded[1], await run({})]));`;
     expect(await evaluate(source)).toEqual([true, true, "blocked"]);
   },
 );
@@ -72,7 +71,7 @@ test("an agent whose SDK is bundled with the application is not blocked", async 
     const response = { content: [{ type: "text", text: "tea" }], finishReason: { unified: "stop" }, usage, warnings: [] };
     const model = new MockLanguageModelV3({ doGenerate: async () => response });
     const ask = defineWorkflow({ name: "ask", version: 1 }, async (ctx) => (await generateText({ model: durable(ctx).model(model), prompt: "?" })).text);
-    const runtime = await TestRuntime.open({ workflows: [ask], nonDeterministicCall: "error" });
+    const runtime = await TestRuntime.open({ workflows: [ask] });
     console.log(JSON.stringify(await runtime.runWorkflow(ask).catch(String)));
     await runtime.close();`;
   const input = join(root, "agent.js");

@@ -3,6 +3,7 @@
  * processes on a real disk; the test kills a process that hangs. Each process runs a script against
  * the built package, which starts faster.
  */
+
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,6 +13,7 @@ import { defineWorkflow, type RuntimeOptions, WorkflowRuntime } from "../../../s
 import { BootRecords } from "../../../src/runtime/watch/crash-loop-guard.ts";
 import { TurnWatch } from "../../../src/runtime/watch/turn-watch.ts";
 import { type Logger, silentLogger } from "../../../src/util/base/logger.ts";
+import { unguarded } from "../../../src/util/system/async-context.ts";
 import { Child } from "../../support/processes/child.ts";
 import { temporaryDirectory } from "../../support/processes/directories.ts";
 import { type LogLine, recordingLogger } from "../../support/recording-logger.ts";
@@ -194,14 +196,13 @@ test("turnTimeout: a turn that returns late is reported, but its run is not bloc
   };
   const slow = defineWorkflow({ name: "slow", version: 1 }, async (ctx, inStep: boolean) => {
     if (inStep) return ctx.step("slow", () => spin(1200));
-    spin(1200);
+    unguarded(() => spin(1200));
     return ctx.sleep(1);
   });
   await using runtime = await WorkflowRuntime.open({
     dataDir,
     workflows: [slow],
     turnTimeout: 500,
-    nonDeterministicCall: "off",
     logger,
   });
   await runtime.runWorkflow(slow, true, { workflowId: "step" });
@@ -364,7 +365,9 @@ describe("unwritable guard files do not stop the node", () => {
       // The thread has written it down; a while later it has said so, or in one of the turns that
       // follow.
       while (readFileSync(join(dataDir, "SUSPECTS"), "utf8") === before);
-      for (const until = performance.now() + 300; performance.now() < until;);
+      unguarded(() => {
+        for (const until = performance.now() + 300; performance.now() < until;);
+      });
       await ctx.sleep(1);
       return "done";
     });
@@ -372,7 +375,6 @@ describe("unwritable guard files do not stop the node", () => {
       dataDir,
       workflows: [slow],
       turnTimeout: 50,
-      nonDeterministicCall: "off",
       logger,
     });
     const fatal: unknown[] = [];

@@ -6,7 +6,7 @@
  * (blocked runs, missing definitions). Each request creates its own instance.
  *
  * Caveat: a run that is blocked only on another node is not detected, unless it is in the leader's
- * sample of the sleeping runs.
+ * sample of the sleeping runs, or the leader has recorded the guard's finding.
  */
 
 import type { LookCounts, LookReason } from "../../../api/descriptions/description.ts";
@@ -15,15 +15,21 @@ import type { ActiveRun, PendingOperation } from "../../../machine/base/effects.
 import type { Machine, RunView } from "../../../machine/machine.ts";
 import { debtReasonOf } from "../../../machine/runs/owed.ts";
 import { SCHEDULE_RUN_PREFIX } from "../../../model/base/names.ts";
-import { type Command, DEAD_LETTERS_KEY, type Failure } from "../../../model/commands/command.ts";
+import {
+  type Command,
+  DEAD_LETTERS_KEY,
+  type Failure,
+  FINDING_KEY,
+} from "../../../model/commands/command.ts";
 import { isPublished } from "../../../model/commands/published.ts";
 import { isOpenFailure } from "../../../model/runs/run-record.ts";
 import type { ListingScan } from "../../../model/search/run-listing.ts";
 import { runAt } from "../../../model/search/run-query.ts";
-import { statusKey } from "../../../model/state/state-keys.ts";
+import { type RunName, statusKey } from "../../../model/state/state-keys.ts";
 import type { StateRow } from "../../../model/state/state-reader.ts";
 import { decodeWithoutTypes } from "../../../model/values/payload-codec.ts";
 import { compareUtf8 } from "../../../util/text/utf8-order.ts";
+import type { FindingNote } from "../../cache/call-findings.ts";
 import type { RunStatusReader } from "../../cache/run-status.ts";
 import type { DeadLettersNote } from "../../execution/context/graph-support.ts";
 import type { DeployedCode } from "./deployed-code.ts";
@@ -82,18 +88,30 @@ export class LookReasons {
 
   #reasonOfActive(active: ActiveRun): LookReason | null {
     const { sleepingRuns } = this.#options.runStatus;
-    return this.#ownReasonOf(active) ?? sleepingRuns.findingOf(active)?.outcome ?? null;
+    const own = this.#ownReasonOf(active);
+    return own ?? (sleepingRuns.findingOf(active) ?? this.#findingOf(active))?.outcome ?? null;
+  }
+
+  /** Returns what the leader has recorded about a non-deterministic call of an active run. */
+  #findingOf(run: RunName): FindingNote | undefined {
+    const { machine } = this.#options;
+    if (machine.needsLook.found.size === 0) return undefined;
+    const note = machine.operation(run, FINDING_KEY)?.lastHeartbeat;
+    return note ? (decodeWithoutTypes(note, FINDING_KEY) as FindingNote) : undefined;
   }
 
   /**
-   * Returns the runs that need attention only because of the leader's sample of the sleeping runs.
+   * Returns the runs that need attention only because of the leader's sample of the sleeping runs,
+   * or of a recorded finding.
    */
   #sampled(): ActiveRun[] {
     const { machine, runStatus } = this.#options;
-    return runStatus.sleepingRuns
+    const sampled = runStatus.sleepingRuns
       .findings()
-      .flatMap(({ workflowId }) => machine.activeRun(workflowId) ?? [])
-      .filter((run) => this.#ownReasonOf(run) === null);
+      .flatMap(({ workflowId }) => machine.activeRun(workflowId) ?? []);
+    return [...machine.needsLook.found.union(new Set(sampled))].filter(
+      (run) => this.#ownReasonOf(run) === null,
+    );
   }
 
   #ownReasonOf(active: ActiveRun): LookReason | null {
@@ -149,6 +167,7 @@ export class LookReasons {
     if (reason === null) return null;
     if (reason === "blocked" || reason === "diverges") {
       const { cause = null, sampleNote } = this.#options.runStatus.divergenceOf(run) ?? {};
+      if (cause === null) return this.#findingOf(run)?.cause ?? null;
       return sampleNote === undefined ? cause : `${cause}. ${sampleNote}`;
     }
     if (reason === "definition") {

@@ -1,38 +1,23 @@
 /**
- * CallGuard reports the use of clocks, random numbers, timers and `fetch` in workflow functions,
+ * CallGuard finds the use of clocks, random numbers, timers and `fetch` in workflow functions,
  * because those give other results in a replay. It does not substitute deterministic values: there
  * is no sandbox, so they would leak into the pools and caches that libraries share with the rest of
  * the application.
  *
- * A call is reported if the function, or a continuation of its promises, makes it in a turn
- * (`position.isWorkflowCode`), and if the nearest stack frame outside of third-party packages is
- * the application's and not Raftwork's.
+ * The guard decides which turns are watched, and RunWatch (run-watch.ts) judges their calls. A
+ * watched turn costs about twice as much as another, so in production each workflow has a budget of
+ * turns. A run with a recorded finding (cache/call-findings.ts) is watched regardless.
  */
 
-import v8 from "node:v8";
-import { NonDeterministicCallError } from "../../../errors/index.ts";
+import type { ActiveRun } from "../../../machine/base/effects.ts";
+import { FINDING_KEY } from "../../../model/commands/command.ts";
 import { type Logger, silentLogger } from "../../../util/base/logger.ts";
-import { NON_DETERMINISTIC_CALLS } from "../../../util/base/non-deterministic-calls.ts";
-import { position, unguarded } from "../../../util/system/async-context.ts";
-import { hasAgents } from "../context/agent-support.ts";
-import type { ContextHost } from "../context/context-host.ts";
-import { captureCallSite, findOwnFolder, locationsOf } from "./call-site.ts";
+import { unguarded } from "../../../util/system/async-context.ts";
 import { type CallWatcher, watchCrypto, watchGlobals } from "./global-watch.ts";
 
-type GuardedRun = Pick<ContextHost, "run" | "block">;
+/** Number of turns of each workflow that a node watches in production, and of replayed ones. */
+export const FIRST_TURNS = 2000;
 
-/**
- * How many calls of each watched function are examined in a turn. Each costs a stack trace, and a
- * loop may make millions.
- */
-const CALLS_MAX = 50;
-const FRAMES_MAX = 30;
-const PACKAGE = /.*node_modules[\\/]((?:@[^\\/]+[\\/])?[^\\/]+)/;
-/**
- * The packages of the AI SDK. They read clocks and generate ids, but durable agents do not depend
- * on those, so this is not reported.
- */
-const AI_SDK = /^(ai|@ai-sdk)\b/;
 /**
  * The real `process.nextTick`, even if a test has installed fake timers. A fake tick would not end
  * the watch after a turn.
@@ -45,58 +30,75 @@ const { _nextTick: nextTick = process.nextTick.bind(process) } =
  * test would print them again.
  */
 const printed = new Set<string>();
-/**
- * Promises that workflow code has created. The function may also resolve a promise of the
- * application, whose continuation then runs in the same turn. That code is free to read clocks, so
- * the two must be told apart.
- */
-const workflowPromises = new WeakSet<object>();
-const PROMISE_HOOKS: v8.HookCallbacks = {
-  init: (promise) => position.isWorkflowCode && workflowPromises.add(promise),
-  before: (promise) => (position.isWorkflowCode = workflowPromises.has(promise)),
-  after: () => (position.isWorkflowCode = false),
-};
-let ownFolder: string | undefined;
-/**
- * True once a stack has shown a package of the AI SDK, which proves that the SDK is not bundled
- * with the application.
- */
-let hasSeenSdk = false;
+
+export interface CallGuardOptions {
+  /** In production, a call blocks its run only if the workflow's own source makes it. */
+  readonly isProduction: boolean;
+  /** Number of turns of each workflow to watch. */
+  readonly turnsMax: number;
+  /**
+   * Receives the calls that do not block; null drops them. With `silentLogger`, which a test
+   * runtime has by default, they become process warnings, so that they are still seen.
+   */
+  readonly logger: Logger | null;
+}
 
 /**
- * Watches the turns of all runs on a node, one at a time. Mode `warn` logs each call site once, and
- * mode `error` blocks the run.
+ * The turns of one workflow that are still to be watched. Replays count apart, because those after
+ * a deployment would otherwise leave nothing for the first runs of the new code.
  */
+export interface TurnBudget {
+  fresh: number;
+  replayed: number;
+}
+
+/** Watches the turns of all runs on a node, one at a time. */
 export class CallGuard {
-  readonly #blocks: boolean;
-  readonly #logger: Logger;
+  readonly isProduction: boolean;
+  readonly #turnsMax: number;
+  readonly #logger: Logger | null;
   readonly #warned: Set<string>;
-  /**
-   * The error for the first forbidden call of a turn, with which `stop` blocks the run. The call
-   * itself does not throw, because a loop that catches every error would then never end.
-   */
-  readonly #errors = new WeakMap<GuardedRun, Error>();
+  /** By workflow function, so that reloaded code starts afresh. */
+  readonly #budgets = new WeakMap<object, TurnBudget>();
+  /** Runs in which another node has found a call. */
+  readonly #suspects = new WeakSet<ActiveRun>();
   #end: (() => void) | null = null;
 
-  /**
-   * With `silentLogger`, which a test runtime has by default, calls are reported as process
-   * warnings, so that they are still seen.
-   */
-  constructor(mode: "warn" | "error", logger: Logger) {
-    this.#blocks = mode === "error";
+  constructor({ isProduction, turnsMax, logger }: CallGuardOptions) {
+    this.isProduction = isProduction;
+    this.#turnsMax = turnsMax;
     this.#logger = logger;
     this.#warned = logger === silentLogger ? printed : new Set();
     watchCrypto();
   }
 
+  /** Returns the budget from which a new executor draws; null if none of its turns is watched. */
+  budgetOf(run: ActiveRun, fn: object): TurnBudget | null {
+    if (run.pending(FINDING_KEY) !== undefined || this.#suspects.has(run))
+      return { fresh: Infinity, replayed: Infinity };
+    const budget = this.#budgets.get(fn) ?? this.#newBudget(fn);
+    return budget.fresh > 0 ? budget : null;
+  }
+
+  /** Watches all further turns of a workflow, because one of its runs has been blocked. */
+  watchAll(fn: object): void {
+    const budget = this.#budgets.get(fn) ?? this.#newBudget(fn);
+    budget.fresh = budget.replayed = Infinity;
+  }
+
+  /** Watches all turns of the run's next executors. Returns false if it does so already. */
+  suspect(run: ActiveRun): boolean {
+    if (this.#suspects.has(run)) return false;
+    this.#suspects.add(run);
+    return true;
+  }
+
   /** Watches the code that runs next, until its microtasks have drained or `stop` is called. */
-  start(executor: GuardedRun): void {
+  start(watcher: CallWatcher): void {
     this.#end?.();
     const end = (): void => {
       if (this.#end !== end) return;
       this.#end = null;
-      position.isWorkflowCode = false;
-      unhook();
       unwatch();
     };
     this.#end = end;
@@ -104,85 +106,24 @@ export class CallGuard {
     // after the last of them. `stop` may be too late, because under the virtual time of tests
     // unrelated macrotasks can run before it.
     void Promise.resolve(end).then(nextTick);
-    const unwatch = watchGlobals(this.#watcher(executor), this.#blocks);
-    const unhook = hookPromises();
-    position.isWorkflowCode = true;
+    const unwatch = watchGlobals(watcher);
   }
 
-  /** Stops watching. In mode `error`, blocks the run if its function has made a forbidden call. */
-  stop(executor: GuardedRun): void {
+  stop(): void {
     this.#end?.();
-    const error = this.#errors.get(executor);
-    if (error !== undefined) executor.block(error);
   }
 
-  #watcher(executor: GuardedRun): CallWatcher {
-    const counts = new Map<string, number>();
-    return (path, wrapper) => {
-      const count = counts.get(path) ?? 0;
-      if (!position.isWorkflowCode || count >= CALLS_MAX) return;
-      counts.set(path, count + 1);
-      unguarded(() => this.#examine(executor, path, captureCallSite(wrapper, FRAMES_MAX)));
-    };
-  }
-
-  #examine(
-    executor: GuardedRun,
-    path: string,
-    site: { readonly stack?: string | undefined },
-  ): void {
-    const caller = callerOf(locationsOf(site));
-    // The AI SDK may be bundled, and then its harmless calls look like the application's. So report
-    // nothing for a run that uses agents.
-    if (hasAgents(executor) && !hasSeenSdk) return;
-    if (caller === null || this.#errors.has(executor) || this.#warned.has(caller.location)) return;
-    const { location, through } = caller;
-    const { workflowId, runNumber, workflowName } = executor.run;
-    const call = `${path === "Date" ? "new Date" : path}()${through}`;
-    const exemption = through === "" ? "" : ", or unguarded() if the result does not depend on it";
-    const advice = `${NON_DETERMINISTIC_CALLS.get(path)}${exemption}`;
-    const error = new NonDeterministicCallError({ workflowName, call, location, advice });
-    error.stack = `${error.name}: ${error.message}\n    at ${location}`;
-    if (this.#blocks) {
-      this.#errors.set(executor, error);
-      return;
-    }
-    this.#warned.add(location);
+  /** Logs a call that does not block its run, once for each call site. */
+  warn({ workflowId, runNumber }: ActiveRun, error: Error & { readonly location: string }): void {
+    if (this.#logger === null || this.#warned.has(error.location)) return;
+    this.#warned.add(error.location);
     const fields = { workflowId, runNumber, err: error };
     if (this.#logger === silentLogger) process.emitWarning(error);
     else this.#logger.warn(fields, "the function makes a non-deterministic call");
   }
-}
 
-/**
- * Returns the application's line that led to a watched call, and the package, if any, through which
- * it did. Returns null if Raftwork, the AI SDK or Node.js itself made the call, as inside
- * `console.log`.
- */
-function callerOf(locations: readonly string[]): { location: string; through: string } | null {
-  ownFolder ??= findOwnFolder();
-  let through = "";
-  for (const location of locations) {
-    if (!/:\d+:\d+\)?$/.test(location) || location.startsWith("node:crypto")) continue;
-    if (location.includes(ownFolder) || /^(node|ext):/.test(location)) return null;
-    const name = PACKAGE.exec(location)?.[1];
-    if (name === undefined) return { location, through };
-    hasSeenSdk ||= AI_SDK.test(name);
-    if (AI_SDK.test(name)) return null;
-    through = ` through ${name}`;
-  }
-  return null;
-}
-
-/**
- * Installs `PROMISE_HOOKS`, and returns a function that removes them. Bun and Deno lack such hooks,
- * so there the whole turn counts as workflow code.
- */
-function hookPromises(): () => void {
-  try {
-    return v8.promiseHooks.createHook(PROMISE_HOOKS) as () => void;
-  } catch {
-    return () => {};
+  #newBudget(fn: object): TurnBudget {
+    return this.#budgets.getOrInsert(fn, { fresh: this.#turnsMax, replayed: this.#turnsMax });
   }
 }
 

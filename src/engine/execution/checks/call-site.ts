@@ -1,7 +1,7 @@
 /**
  * Call sites locate a line of the user's code in a stack. Capturing a stack costs 2 to 10 us, so
- * context calls are located only with `verifyDeterminism: "always"`, and a stack is formatted only
- * on demand.
+ * context calls are located only with `verifyDeterminism: "always"` and in the turns that the call
+ * guard watches, and a stack is formatted only on demand.
  */
 import { NonDeterminismError } from "../../../errors/index.ts";
 import { failureOf } from "../../../model/failures/failure.ts";
@@ -12,13 +12,13 @@ export interface CallSite {
   readonly stack?: string | undefined;
 }
 
-/** Frames to capture: the context method, one more for variables, and the user's frame. */
-const FRAMES = 3;
+/** Index of the user's frame at a context call, after those of the method and its bound form. */
+export const CALLER_AT = 2;
 
 /** Captures the stack above `callee`. */
 export function captureCallSite(
   callee: (...args: never[]) => unknown,
-  frames: number = FRAMES,
+  frames: number = CALLER_AT + 1,
 ): CallSite {
   const site: CallSite = {};
   const { stackTraceLimit } = Error;
@@ -42,6 +42,17 @@ export function describeCallSite(site: CallSite | null): string | null {
   const locations = locationsOf(site);
   const ownFolder = findOwnFolder();
   return locations.find((location) => ownFolder === "" || !location.includes(ownFolder)) ?? null;
+}
+
+/**
+ * Returns the frame at `index` if no frame can be told from ours, because Raftwork is in one bundle
+ * with the application; otherwise null.
+ */
+export function bundledLocation(site: CallSite | null, index: number): string | null {
+  const locations = locationsOf(site);
+  const ownFolder = findOwnFolder();
+  const isBundled = locations.every((one) => one.includes(ownFolder) || /^node:/.test(one));
+  return isBundled ? (locations[index] ?? null) : null;
 }
 
 /**

@@ -8,7 +8,13 @@ import { definitionSites } from "../../../api/workflows/definition.ts";
 import { NonDeterminismError, NonDurableAwaitError } from "../../../errors/index.ts";
 import { AgentSupport } from "../context/agent-support.ts";
 import type { ContextHost } from "../context/context-host.ts";
-import { describeCallSite, describeThrown } from "./call-site.ts";
+import {
+  bundledLocation,
+  CALLER_AT,
+  captureCallSite,
+  describeCallSite,
+  describeThrown,
+} from "./call-site.ts";
 
 /** What the errors tell about a run. */
 export type DivergedRun = Pick<ContextHost, "run" | "call" | "operations" | "events" | "observer">;
@@ -46,12 +52,25 @@ export function divergenceError(
 /** Builds the error for a function that awaits something that cannot be replayed. */
 export function nonDurableAwaitError(executor: DivergedRun): NonDurableAwaitError {
   const { run, operations, call, observer } = executor;
+  const definition = definitionSites.get(call.fn) ?? null;
   const error = new NonDurableAwaitError({
     workflowId: run.workflowId,
     lastKey: operations.lastKey,
     lastCall: observer?.lastCall ?? null,
     definition: `${run.workflowName} version ${run.workflowVersion}`,
-    definedAt: describeCallSite(definitionSites.get(call.fn) ?? null),
+    definedAt: bundledLocation(definition, 0) ?? describeCallSite(definition),
   });
   return AgentSupport.withTools(executor, error, "waits in its schema or elsewhere outside a step");
+}
+
+const NEXT_CALL = "; its next call on the context is at ";
+
+/**
+ * Adds to the error of a foreign await the line at which the function has come back from it. That
+ * costs nothing until a run is blocked, so production has it in every turn.
+ */
+export function addNextCall(error: Error, callee: (...args: never[]) => unknown): void {
+  if (!(error instanceof NonDurableAwaitError) || error.message.includes(NEXT_CALL)) return;
+  const site = captureCallSite(callee);
+  error.message += `${NEXT_CALL}${bundledLocation(site, CALLER_AT) ?? describeCallSite(site)}`;
 }

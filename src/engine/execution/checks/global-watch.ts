@@ -7,8 +7,8 @@
  * named imports of them change only with `syncBuiltinESMExports`, which affects all built-in
  * modules.
  *
- * Invariant: no class is replaced and no prototype is changed, unless the caller asks for
- * `new Date()` to be watched.
+ * Caveat: only a wrapper of the class sees `new Date()`, so the `Date` that the application's
+ * code reads in a watched turn is not identical to one that was saved earlier.
  */
 import crypto from "node:crypto";
 import { builtinModules, createRequire, syncBuiltinESMExports } from "node:module";
@@ -16,6 +16,8 @@ import timers from "node:timers";
 import { inspect } from "node:util";
 import { builtInName } from "../../../util/base/built-in.ts";
 import { NON_DETERMINISTIC_CALLS } from "../../../util/base/non-deterministic-calls.ts";
+import { unguarded, workflowCode } from "../../../util/system/async-context.ts";
+import { captureFrames } from "./workflow-source.ts";
 
 type Fn = (...args: unknown[]) => unknown;
 type Holder = Record<string, unknown>;
@@ -45,18 +47,17 @@ const wrappers = new WeakMap<object, Fn>();
  * and it must not be wrapped again then.
  */
 const originals = new WeakMap<object, Fn>();
+/** Reads of `Date` in a turn that may get its wrapper. Each costs a stack trace. */
+const DATE_READS_MAX = 200;
 const loadedTimers = { ...timers };
 
-/**
- * Reports calls to `watcher` until the returned function is called. `withDate`: also those of the
- * class `Date`, which is then replaced.
- */
-export function watchGlobals(watcher: CallWatcher, withDate: boolean): () => void {
+/** Reports calls to `watcher` until the returned function is called. */
+export function watchGlobals(watcher: CallWatcher): () => void {
   const watch = watchOfProcess();
   watch.watcher = watcher;
   const undos = FUNCTIONS.map((path) => wrap(watch, globalThis, path));
   if (!watch.hasCrypto) undos.push(...wrapCrypto(watch));
-  if (withDate) undos.push(keepDateIdentity(wrap(watch, globalThis, ["Date"])));
+  undos.push(keepDateIdentity(wrapDate(watch)));
   return () => {
     if (watch.watcher === watcher) watch.watcher = null;
     for (const undo of undos) undo();
@@ -77,7 +78,7 @@ export function watchCrypto(): void {
 }
 
 function wrapCrypto(watch: Watch): (() => void)[] {
-  const names = ["randomUUID", "randomBytes", "randomInt"];
+  const names = ["randomUUID", "randomUUIDv7", "randomBytes", "randomInt"];
   return names.map((name) => wrap(watch, { crypto }, ["crypto", name]));
 }
 
@@ -125,6 +126,30 @@ function wrap(watch: Watch, root: object, path: readonly string[]): () => void {
 }
 
 /**
+ * Wraps the class `Date` for the workflow's code. Packages and exempt code get the class itself,
+ * because they may compare it with one from a schema, and their clocks block no run. Returns a
+ * function that restores the class.
+ */
+function wrapDate(watch: Watch): () => void {
+  const own = Object.getOwnPropertyDescriptor(globalThis, "Date");
+  if (typeof own?.value !== "function") return () => {};
+  const original = originals.get(own.value) ?? (own.value as Fn);
+  const wrapper = wrappers.get(original) ?? wrapperOf(watch, original, "Date");
+  let reads = 0;
+  const get = (): Fn => {
+    if (workflowCode.getStore() !== true || (reads += 1) > DATE_READS_MAX) return original;
+    const script = captureFrames(get, 1)[0]?.getScriptNameOrSourceURL();
+    return script?.includes("node_modules") ? original : wrapper;
+  };
+  const set = (value: unknown): void =>
+    void Reflect.defineProperty(globalThis, "Date", { ...own, value });
+  Reflect.defineProperty(globalThis, "Date", { get, set });
+  return () => {
+    if (Object.getOwnPropertyDescriptor(globalThis, "Date")?.get === get) set(original);
+  };
+}
+
+/**
  * The wrapper is a proxy, so that properties of the original stay visible, such as those that mocks
  * and `util.promisify` rely on.
  */
@@ -150,7 +175,7 @@ function wrapperOf(watch: Watch, original: Fn, path: string): Fn {
  * unwraps it too.
  */
 function keepDateIdentity(unwrap: () => void): () => void {
-  const { prototype = {} } = Date as { prototype?: object };
+  const { prototype = {} } = unguarded(() => Date as { prototype?: object });
   const own = Object.getOwnPropertyDescriptor(prototype, "constructor");
   // Leave a prototype alone that is not the plain built-in one. With added members, the dates of
   // fake timers could not be stored as payloads.

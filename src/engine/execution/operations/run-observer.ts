@@ -2,7 +2,7 @@
  * RunObserver is notified of what a run's function does, so that all diagnostics stand behind one
  * interface. `RunChecks` (checks/run-checks.ts) implements it.
  *
- * A run has an observer from its start if an option asks for a check. Otherwise it gets one when it
+ * A run has an observer from its start if it is verified or watched. Otherwise it gets one when it
  * first does something that a check for mistakes concerns, such as a wait. A run of plain steps in
  * production has none.
  *
@@ -37,7 +37,7 @@ export interface RunObserver {
   dropped(): void;
 
   /** The function makes a context call. Its own frame is the next one above `callee`. */
-  called(callee: (...args: never[]) => unknown): void;
+  called(callee: (...args: never[]) => unknown, call: string): void;
   /** File, line and column of the last context call; null if they are not recorded. */
   readonly lastCall: string | null;
   /** The function is about to get this value, which took `bytes` in the history. */
@@ -48,7 +48,7 @@ export interface RunObserver {
   /** The timeout of a scope is about to cancel it. */
   scopeTimedOut(scope: Scope): void;
   scopeEnded(scope: Scope): void;
-  /** The function awaits something that is not a context call, and the options allow that. */
+  /** The function awaits something that is not a context call, and its rules allow that. */
   awaitedForeign(): void;
 
   /** Warns of this run. */

@@ -294,7 +294,7 @@ export class ReplayedRun implements ExecutorOwner {
    * does before it blocks a run.
    */
   async afterForeignAwaits(): Promise<void> {
-    if (this.settings.nonDurableAwait === "error") return;
+    if (!this.executor.allowsForeignAwaits) return;
     await new Promise<void>((resolve) => this.delay(resolve, this.settings.foreignAwaitMs));
   }
 

@@ -3,12 +3,13 @@ import { defineWorkflow } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { v4, v5, v7 } from "uuid";
 import { expect, test } from "vitest";
+import { recordingLogger } from "../../../support/recording-logger.ts";
 
 async function run(make: () => string): Promise<string> {
   const workflow = defineWorkflow({ name: "invoice", version: 1 }, async () => make());
   await using runtime = await TestRuntime.open({
     workflows: [workflow],
-    nonDeterministicCall: "error",
+    logger: recordingLogger([]),
   });
   return await runtime.runWorkflow(workflow);
 }

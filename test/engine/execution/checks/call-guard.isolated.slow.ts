@@ -2,6 +2,7 @@
  * Goal: the guard reports the non-deterministic calls of workflow functions, nothing else, and
  * changes nothing.
  */
+
 import { randomBytes, randomInt, randomUUID, webcrypto } from "node:crypto";
 import { inspect, promisify } from "node:util";
 import { trace } from "@opentelemetry/api";
@@ -14,10 +15,10 @@ import {
   WorkflowRuntime,
 } from "raftwork";
 import { TestCluster, TestRuntime, type TestRuntimeOptions } from "raftwork/testing";
-import { afterEach, describe, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { z } from "zod";
-import { checkExecution } from "../../../../src/runtime/options.ts";
 import type { Logger } from "../../../../src/util/base/logger.ts";
+import { useRules } from "../../../support/nodes/production.ts";
 import { temporaryDirectory } from "../../../support/processes/directories.ts";
 import { registerSdk } from "../../../support/spans.ts";
 
@@ -69,9 +70,13 @@ function expectGlobals(before: unknown[]): void {
   expect(after.filter((value, at) => !Object.is(value, before[at]))).toEqual([]);
 }
 
-describe("reported", () => {
+describe("reported in a run of 0.7.0, which continues", () => {
+  beforeEach(() => void useRules(6));
+
   test.each<[string, string, () => unknown]>([
     ["Date.now()", "ctx.now()", () => Date.now()],
+    ["new Date()", "new Date(ctx.now())", () => new Date()],
+    ["Temporal.Now.plainDateISO()", "Temporal.Instant", () => Temporal.Now.plainDateISO()],
     ["performance.now()", "ctx.now()", () => performance.now()],
     ["process.hrtime()", "ctx.now()", () => process.hrtime()],
     ["process.hrtime.bigint()", "ctx.now()", () => process.hrtime.bigint()],
@@ -188,11 +193,11 @@ describe("not reported", () => {
       await unguarded(async () => [new Date(), await Promise.resolve(), Math.random()]);
       return unguarded(() => Date.now()) > 0;
     };
-    expect(await run(body, { nonDeterministicCall: "error" })).toEqual({
+    expect(await run(body)).toEqual({
       result: true,
       warnings: [],
     });
-    expect((await run(() => unguarded(() => 1) + Math.random())).warnings).toHaveLength(1);
+    await expect(run(() => unguarded(() => 1) + Math.random())).rejects.toThrow("Math.random()");
   });
 
   test("application code that the function wakes, or that runs between the halves of a turn", async () => {
@@ -209,29 +214,9 @@ describe("not reported", () => {
     await woken;
     expect(warnings).toEqual([]);
   });
-
-  test.each([{ nonDeterministicCall: "off" }, { verifyDeterminism: "sampled" }] as const)(
-    "with %o the function sees the real globals",
-    async (options) => {
-      const real = Math.random;
-      const found = await run(() => Math.random() < 1 && Math.random === real, options);
-      expect(found).toEqual({ result: true, warnings: [] });
-    },
-  );
-
-  test("production has no guard, unless it asks for one", () => {
-    expect(checkExecution({}, true).nonDeterministicCall).toBe("off");
-    expect(checkExecution({ verifyDeterminism: "always" }, true).nonDeterministicCall).toBe("warn");
-    expect(checkExecution({ nonDeterministicCall: "error" }, true).nonDeterministicCall).toBe(
-      "error",
-    );
-    expect(() => checkExecution({ nonDeterministicCall: "no" as "off" }, true)).toThrow(
-      "nonDeterministicCall",
-    );
-  });
 });
 
-describe('nonDeterministicCall: "error"', () => {
+describe("outside production, a call", () => {
   test.each<[string, Body]>([
     ["before its next step", (ctx) => ctx.step(crypto.randomUUID(), () => {})],
     ["instead of completing it", () => Math.random()],
@@ -249,7 +234,7 @@ describe('nonDeterministicCall: "error"', () => {
   ])("blocks the run %s, and corrected code resumes it", async (_name, body) => {
     const workflow = workflowOf(body);
     const step = vi.fn((_step: unknown, next: () => Promise<unknown>) => next());
-    const options = { nonDeterministicCall: "error", interceptors: [{ step }] } as const;
+    const options = { interceptors: [{ step }] };
     await using runtime = await TestRuntime.open({ workflows: [workflow], ...options });
     const blocked: Error[] = [];
     runtime.events.on("runBlocked", ({ error }) => blocked.push(error));
@@ -264,69 +249,55 @@ describe('nonDeterministicCall: "error"', () => {
 });
 
 describe("the application sees no difference", () => {
-  test("in classes and prototypes", async () => {
+  test("in prototypes, and in the class Date that exempt code reads", async () => {
     const prototypes = (): unknown[] =>
-      [Date, performance, crypto].flatMap((one) =>
-        Object.values(
-          Object.getOwnPropertyDescriptors(
-            one === Date ? Date.prototype : Object.getPrototypeOf(one),
-          ),
-        ).flatMap((member): unknown[] => Object.values(member)),
+      [performance, crypto].flatMap((one) =>
+        Object.values(Object.getOwnPropertyDescriptors(Object.getPrototypeOf(one))).flatMap(
+          (member): unknown[] => Object.values(member),
+        ),
       );
     const [Loaded, before] = [Date, prototypes()];
     const { result } = await run(() => [
-      Loaded === Date,
-      new Map([[Loaded, "date"]]).get(Date),
+      unguarded(() => new Map([[Loaded, "date"]]).get(Date)),
       prototypes().every((member, at) => member === before[at]),
     ]);
-    expect(result).toEqual([true, "date", true]);
+    expect(result).toEqual(["date", true]);
   });
 
-  test.each(["warn", "error"] as const)(
-    "in dates that are stored under fake timers (%s)",
-    async (mode) => {
-      for (const fake of [() => vi.useFakeTimers({ now: 5000 }), () => vi.setSystemTime(5000)]) {
-        fake();
-        const body: Body = async (ctx) => (await ctx.replicatedVar("since", new Date(7))).value;
-        const { result } = await run(async (ctx) => [await body(ctx), new Date(8)], {
-          nonDeterministicCall: mode,
-        });
-        expect((result as Date[]).map(Number)).toEqual([7, 8]);
-        vi.useRealTimers();
-      }
-    },
-  );
+  test("in dates that are stored under fake timers", async () => {
+    for (const fake of [() => vi.useFakeTimers({ now: 5000 }), () => vi.setSystemTime(5000)]) {
+      fake();
+      const body: Body = async (ctx) => (await ctx.replicatedVar("since", new Date(7))).value;
+      const { result } = await run(async (ctx) => [await body(ctx), new Date(8)]);
+      expect((result as Date[]).map(Number)).toEqual([7, 8]);
+      vi.useRealTimers();
+    }
+  });
 
-  test.each(["warn", "error"] as const)(
-    "in values, mocks and the constructor of dates (%s)",
-    async (mode) => {
-      const Loaded = Date;
-      class Day extends Date {}
-      const random = vi.spyOn(Math, "random").mockReturnValue(0.25);
-      const checks = [
-        () => unguarded(Math.random) === 0.25 && vi.isMockFunction(Math.random),
-        () => new Date(0).constructor === Date,
-        () => new Date(0).constructor === Loaded,
-        () => new Date(0) instanceof Date && new Day(0) instanceof Day && Date.UTC(1970) === 0,
-        () => inspect(new Date(0)) === "1970-01-01T00:00:00.000Z",
-        () => Object.assign(new Date(0), { constructor: Day }).constructor === Day,
-        () => promisify(setTimeout).name === "setTimeout",
-      ];
-      const before = globals();
-      const { result } = await run(
-        async (ctx) => {
-          const results: boolean[] = [];
-          for (const check of checks) results.push(await ctx.sleep("1s").then(check));
-          await ctx.step("look", () => expectGlobals(before), { retry: { maximumAttempts: 1 } });
-          return results;
-        },
-        { nonDeterministicCall: mode },
-      );
-      expect(result).toEqual(checks.map(() => true));
-      expectGlobals(before);
-      expect(Math.random).toBe(random);
-    },
-  );
+  test("in values, mocks and the constructor of dates", async () => {
+    const Loaded = Date;
+    class Day extends Date {}
+    const random = vi.spyOn(Math, "random").mockReturnValue(0.25);
+    const checks = [
+      () => unguarded(Math.random) === 0.25 && vi.isMockFunction(Math.random),
+      () => new Date(0).constructor === Date,
+      () => new Date(0).constructor === Loaded,
+      () => new Date(0) instanceof Date && new Day(0) instanceof Day && Date.UTC(1970) === 0,
+      () => inspect(new Date(0)) === "1970-01-01T00:00:00.000Z",
+      () => Object.assign(new Date(0), { constructor: Day }).constructor === Day,
+      () => promisify(setTimeout).name === "setTimeout",
+    ];
+    const before = globals();
+    const { result } = await run(async (ctx) => {
+      const results: boolean[] = [];
+      for (const check of checks) results.push(await ctx.sleep("1s").then(check));
+      await ctx.step("look", () => expectGlobals(before), { retry: { maximumAttempts: 1 } });
+      return results;
+    });
+    expect(result).toEqual(checks.map(() => true));
+    expectGlobals(before);
+    expect(Math.random).toBe(random);
+  });
 
   test.each([
     ["fake", "open", "real", "close"],
@@ -334,6 +305,7 @@ describe("the application sees no difference", () => {
     ["open", "fake", "real", "close"],
     ["open", "fake", "close", "real"],
   ])("with fake timers: %s, %s, %s, %s", async (...order) => {
+    useRules(6);
     const before = globals();
     const { logger, warnings } = recorder();
     const workflow = workflowOf(() => [Date.now(), new Date().getTime()]);
@@ -345,11 +317,12 @@ describe("the application sees no difference", () => {
       if (action === "close") await runtime?.close();
       if (at === 1) expect(await runtime?.runWorkflow(workflow)).toEqual([5000, 5000]);
     }
-    expect(warnings).toHaveLength(1);
+    expect(warnings).toHaveLength(2);
     expectGlobals(before);
   });
 
   test("with two runtimes, of which each reports its own runs", async () => {
+    useRules(6);
     const before = globals();
     const bodies = [() => Math.random(), () => Date.now()];
     const found = await Promise.all(
@@ -373,6 +346,7 @@ describe("the application sees no difference", () => {
   });
 
   test("with OpenTelemetry, whose spans are recorded and not reported", async () => {
+    useRules(6);
     const endedSpans = registerSdk();
     const tracer = trace.getTracer("shop");
     const child = defineWorkflow({ name: "child", version: 1 }, async (ctx) =>

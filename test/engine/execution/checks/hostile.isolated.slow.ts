@@ -3,8 +3,10 @@
  * node or the process. Method: odd values at odd moments, over the harness; the test's own handlers
  * catch what would end the process.
  */
+
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../../src/api/workflows/definition.ts";
+import { useRules } from "../../../support/nodes/production.ts";
 import { commandsOf, Harness, type LogLine, recordingLogger } from "../../support/harness.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } };
@@ -276,6 +278,7 @@ describe("timing edge cases", () => {
   });
 
   test("the timer that waits for a missing key in warn mode does not outlive the node", async () => {
+    useRules(6);
     const version = (name: string) =>
       defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
         await ctx.step(name, () => 1);

@@ -3,12 +3,14 @@
  * Method: a process is stopped in the middle of an attempt and another one opened over the same
  * disk.
  */
+
 import { describe, expect, test } from "vitest";
 import type { StepContext, StepOptions } from "../../../../src/api/workflows/context.ts";
 import { type AnyWorkflow, defineWorkflow } from "../../../../src/api/workflows/definition.ts";
 import { MAXIMUM_INTERRUPTIONS } from "../../../../src/engine/attempt/step-retries.ts";
 import { InvalidArgumentError } from "../../../../src/errors/index.ts";
 import { matchesError } from "../../../../src/model/failures/failure.ts";
+import { useRules } from "../../../support/nodes/production.ts";
 import { VirtualScheduler } from "../../../support/virtual-scheduler.ts";
 import {
   commandsOf,
@@ -414,6 +416,7 @@ describe("interruptions", () => {
   });
 
   test("with non-durable awaits, an attempt that is known to have started counts although the step is called late", async () => {
+    useRules(6);
     const seen: number[] = [];
     let load: Promise<void> = Promise.resolve();
     const workflow = defineWorkflow({ name: "foreign", version: 1 }, async (ctx) => {
@@ -589,6 +592,7 @@ describe("interruptions", () => {
   });
 
   test("with non-durable awaits, a first attempt counts although the next process calls the step late", async () => {
+    useRules(6);
     const seen: number[] = [];
     let load: Promise<void> = Promise.resolve();
     const workflow = defineWorkflow({ name: "foreign", version: 1 }, async (ctx) => {

@@ -2,11 +2,13 @@
  * Goal: a function that diverges from its history, or awaits something that cannot be replayed, is
  * blocked on this node and never failed; fixed code resumes it.
  */
+
 import { describe, expect, test } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../../../src/api/workflows/definition.ts";
 import { NonDeterminismError, NonDurableAwaitError } from "../../../../src/errors/index.ts";
 import type { Logger } from "../../../../src/util/base/logger.ts";
 import { FakeDisk } from "../../../support/nodes/fake-log.ts";
+import { useRules } from "../../../support/nodes/production.ts";
 import { Harness } from "../../support/harness.ts";
 
 /** A workflow `w` that runs the named steps one after the other and then sleeps for an hour. */
@@ -48,6 +50,7 @@ describe("divergence", () => {
   });
 
   test("a run can be described while replay waits for a missing key", async () => {
+    useRules(6);
     const disk = await firstDeployment(steps("a", "b"));
     const settings = { nonDurableAwait: "warn", foreignAwaitMs: 10_000 } as const;
     const wrong = await Harness.open({ workflows: [steps("a", "c")], disk, settings });
@@ -63,6 +66,7 @@ describe("divergence", () => {
   });
 
   test("another node's query that waits for a missing key ends when the node closes, which would otherwise wait for it", async () => {
+    useRules(6);
     const disk = await firstDeployment(steps("a", "b"));
     const settings = { nonDurableAwait: "warn", foreignAwaitMs: 10_000 } as const;
     const wrong = await Harness.open({ workflows: [steps("a", "c")], disk, settings });
@@ -157,6 +161,7 @@ describe("a non-durable await", () => {
   });
 
   test("in warn mode the run continues, and a slower node waits for its operation", async () => {
+    useRules(6);
     const warnings: string[] = [];
     const logger: Logger = {
       debug: () => {},
@@ -189,6 +194,7 @@ describe("a non-durable await", () => {
   });
 
   test("in warn mode a slower node waits for a map item, and does not run its step again", async () => {
+    useRules(6);
     let charged = 0;
     const workflow = defineWorkflow({ name: "items", version: 1 }, async (ctx) => {
       const pauseOrCharge = async (scoped: typeof ctx, item: string): Promise<void> => {
@@ -220,6 +226,7 @@ describe("a non-durable await", () => {
   });
 
   test("in warn mode an event whose key is never created is divergence after foreignAwaitMs", async () => {
+    useRules(6);
     const disk = await firstDeployment(steps("a", "b"));
     const settings = { nonDurableAwait: "warn" as const };
     const node = await Harness.open({ workflows: [steps("a", "c")], disk, settings });

@@ -171,9 +171,9 @@ function resultsOf(app: Application): Promise<unknown[]> {
 
 let reference: Promise<unknown[]> | undefined;
 
-/** The results with every protection off, and nothing that could set one off. */
+/** The results with every protection off that can be, and nothing that could set one off. */
 async function unprotectedResults(): Promise<unknown[]> {
-  const off = { nonDeterministicCall: "off", maxResidentRuns: 1_000_000, stallTimeout: "1d" };
+  const off = { maxResidentRuns: 1_000_000, stallTimeout: "1d" };
   const app = new Application(() => off, "production");
   app.finish();
   await app.start("a");

@@ -1,7 +1,9 @@
 /** Goal: scenarios of determinism. Method: one node and three, in every mode that can show them. */
+
 import { defineWorkflow } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
+import { allowForeignAwaits } from "../../../support/nodes/production.ts";
 import { type LogLine, recordingLogger } from "../../../support/recording-logger.ts";
 import { CLUSTER_MODES, describeModes, eventsOf, openIn } from "../support/modes.ts";
 
@@ -55,14 +57,15 @@ describeModes(CLUSTER_MODES, (mode, test) => {
     expect(await eventsOf(run)).toEqual(["RunStart", "Checkpoint step:first#0"]);
   });
 
-  test("with nonDurableAwait warn the run continues when the non-durable promise settles", async () => {
+  test("in production, a run of 0.7.0 continues when the non-durable promise settles", async () => {
+    allowForeignAwaits();
     const { promise: foreign, resolve: comes } = Promise.withResolvers<void>();
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       await ctx.step("first", () => 1);
       await foreign;
       return ctx.step("second", () => 2);
     });
-    await using runtime = await openIn(mode, [workflow], { nonDurableAwait: "warn" });
+    await using runtime = await openIn(mode, [workflow]);
     const run = await runtime.startWorkflow(workflow);
     await runtime.sleep("1m");
     expect(await run.describe()).toMatchObject({ status: "running", waitingFor: "operation" });
