@@ -7,6 +7,7 @@ import {
   type AnyWorkflow,
   defineWorkflow,
   type StepOptions,
+  unguarded,
   type WorkflowDefinition,
 } from "raftwork";
 import { Samples } from "./figures.ts";
@@ -69,16 +70,16 @@ export function makePrograms(): Programs {
     return sum;
   });
   const sleeper = defineWorkflow({ name: "sleeper", version: 1 }, async (ctx, duration: number) => {
-    const before = performance.now();
+    const before = measuredNow();
     await ctx.sleep(duration);
-    lateness.add(performance.now() - before - duration);
+    lateness.add(measuredNow() - before - duration);
     return 1;
   });
   const fanout = defineWorkflow({ name: "fanout", version: 1 }, async (ctx) => {
-    const before = performance.now();
+    const before = measuredNow();
     const steps = Array.from({ length: FANOUT }, (_, at) => ctx.step("step", () => stepResult(at)));
     const results = await Promise.all(steps);
-    fanouts.add(performance.now() - before);
+    fanouts.add(measuredNow() - before);
     return results.reduce((sum, result) => sum + numberOf(result), 0);
   });
   const many = defineWorkflow({ name: "many", version: 1 }, async (ctx, input: ManySteps) => {
@@ -135,4 +136,9 @@ export function numberOf({ value }: { readonly value: string }): number {
  */
 export function expectSum(actual: unknown, expected: number | string): void {
   if (actual !== expected) throw new Error(`expected ${expected}, got ${String(actual)}`);
+}
+
+/** Reads the clock in a workflow function, for a measurement that does not affect the run. */
+export function measuredNow(): number {
+  return unguarded(() => performance.now());
 }

@@ -93,6 +93,8 @@ async function countLone(nodes: number, directory: string): Promise<Counts> {
   const plan = { file: "lone-node.ts", args: [], options, nodes, directory };
   return withNodes(plan, async (leader, all) => {
     idleMs = IDLE_MS.counting;
+    // The guard watches a workflow's first turns, which later steps do not pay for.
+    await send(leader, { type: "warmUp", runs: RUNS.calls.warmUp, steps: STEPS });
     const rounds: Count[][] = [];
     while (rounds.length <= LONE.rounds) {
       await send(leader, { type: "work", runs: LONE.runs, steps: STEPS });

@@ -16,7 +16,8 @@ export type LoneRequest =
   | { readonly type: "leads"; readonly voters: number }
   /** Answers with the node's {@link Count} since the last such request. */
   | { readonly type: "count" }
-  | { readonly type: "work"; readonly runs: number; readonly steps: number };
+  /** `warmUp` makes the runs at once, and `work` one after the other. */
+  | { readonly type: "work" | "warmUp"; readonly runs: number; readonly steps: number };
 
 /** Clock time of a step, in ms: about that of an idle machine. */
 const STEP_MS = 0.75;
@@ -85,6 +86,10 @@ async function count(): Promise<Count> {
 
 async function answer(request: LoneRequest): Promise<Count | number> {
   if (request.type === "count") return count();
+  if (request.type === "warmUp") {
+    await Promise.all(Array.from({ length: request.runs }, () => work(1, request.steps)));
+    return 0;
+  }
   if (request.type === "leads") return Number(leadsAll(runtime, request.voters));
   await work(request.runs, request.steps);
   return 0;

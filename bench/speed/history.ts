@@ -9,7 +9,7 @@
  */
 import { type Figure, percentile, Samples } from "../figures.ts";
 import { withNode } from "../node.ts";
-import { expectSum, stepResult } from "../programs.ts";
+import { expectSum, measuredNow, stepResult } from "../programs.ts";
 
 /** Steps of a short run; only those after the first `SETTLED` are measured. */
 const SHORT_STEPS = 15;
@@ -28,10 +28,10 @@ export function runHistory({ steps }: { steps: number }): Promise<Figure[]> {
     const long: number[] = [];
     const shortRun = runtime.registerWorkflow("short", 1, async (ctx) => {
       let sum = 0;
-      let before = performance.now();
+      let before = measuredNow();
       for (let at = 0; at < SHORT_STEPS; at += 1) {
         const { value } = await ctx.step("step", () => stepResult(at));
-        const now = performance.now();
+        const now = measuredNow();
         if (at >= SETTLED) short.add(now - before);
         before = now;
         sum += Number(value.replaceAll("x", ""));
@@ -48,9 +48,9 @@ export function runHistory({ steps }: { steps: number }): Promise<Figure[]> {
       for (let at = 0; at < steps; at += 1) {
         // Waits for a signal, so that short runs can execute in between.
         if (at % PIECE === 0) await ctx.waitForSignal("go");
-        const before = performance.now();
+        const before = measuredNow();
         const { value } = await ctx.step("step", () => stepResult(at));
-        long[at] = performance.now() - before;
+        long[at] = measuredNow() - before;
         sum += Number(value.replaceAll("x", ""));
         if (at % PIECE === PIECE - 1) pieceDone();
       }

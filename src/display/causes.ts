@@ -132,7 +132,7 @@ const REASONS = {
   stalled: "stalling a queue",
   paused: "paused, out of attempts",
   blocked: "blocked",
-  diverges: "sleeping",
+  diverges: "may go another way",
   definition: "workflow not registered",
   schedule: "blocking a schedule",
 } as const;

@@ -85,13 +85,14 @@ test("Jest with CommonJS needs no configuration, also for values beyond JSON", a
  */
 const GUARDED = `
 const nodeCrypto = require("node:crypto");
-const { defineWorkflow } = require("raftwork");
+const { defineWorkflow, unguarded } = require("raftwork");
 const { TestRuntime } = require("raftwork/testing");
 
-const invoice = defineWorkflow({ name: "invoice", version: 1 }, async (ctx) => {
+const MISTAKES = { id: () => nodeCrypto.randomUUID(), now: () => Date.now(), date: () => new Date() };
+const invoice = defineWorkflow({ name: "invoice", version: 1 }, async (ctx, mistake) => {
   await ctx.step("create", () => Date.now());
-  console.log(nodeCrypto.randomUUID().length);
-  return [Date.now(), new Date().getTime()];
+  console.log(MISTAKES[mistake]?.());
+  return unguarded(() => [Date.now(), new Date().getTime()]);
 });
 const globals = () => [Date, Date.now, Math.random, setTimeout, performance.now, process.hrtime, fetch];
 
@@ -106,9 +107,11 @@ test.each(["fake open real close", "fake open close real", "open fake real close
     if (action === "real") jest.useRealTimers();
     if (action === "open") runtime = await TestRuntime.open({ workflows: [invoice], logger });
     if (action === "close") await runtime.close();
-    if (at === 1) expect(await runtime.runWorkflow(invoice)).toEqual([5000, 5000]);
+    if (at !== 1) continue;
+    expect(await runtime.runWorkflow(invoice)).toEqual([5000, 5000]);
+    for (const mistake in MISTAKES) await runtime.runWorkflow(invoice, mistake).catch(() => {});
   }
-  expect(calls).toEqual(["crypto.randomUUID()", "Date.now()"]);
+  expect(calls).toEqual(["crypto.randomUUID()", "Date.now()", "new Date()"]);
   expect(globals()).toEqual(before);
 });
 `;

@@ -52,17 +52,17 @@ test.each(ENGINES)(
   300_000,
 );
 
-/** Prints the calls that the guard reports, with their lines. */
+/** Prints the calls that block a run, with their lines. */
 const GUARDED = `import { randomUUID } from "node:crypto";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { v4 } from "uuid";
-const invoice = defineWorkflow({ name: "invoice", version: 1 }, async (ctx) => {
-  const ids = [randomUUID()];
+const invoice = defineWorkflow({ name: "invoice", version: 1 }, async (ctx, mistake) => {
+  const ids = [mistake === "named" && randomUUID()];
   await ctx.step("create", () => [Date.now(), v4()]);
-  ids.push(v4());
+  ids.push(mistake === "package" && v4());
   await ctx.sleep("10ms");
   ctx.logger.info({}, "slept");
-  ids.push(Date.now());
+  ids.push(mistake === "clock" && new Date());
   return ids.length;
 });
 const stamp = () => void Date.now();
@@ -70,12 +70,14 @@ const warn = ({ err }) => err && console.log(err.message.replace(/.* calls (.*) 
 const logger = { debug: stamp, info: stamp, warn, error: warn, child: () => logger };
 const before = Date;
 const runtime = await WorkflowRuntime.open({ dataDir: process.argv[2], workflows: [invoice], logger });
+for (const mistake of ["named", "package", "clock"])
+  await Promise.race([runtime.events.once("runBlocked"), runtime.runWorkflow(invoice, mistake).catch(() => {})]);
 console.log(await runtime.runWorkflow(invoice), Date === before);
 await runtime.close();
 `;
 
 test.each([["Node", ["node"]], ...ENGINES] as const)(
-  "the guard reports the calls of a workflow function in %s",
+  "the guard blocks the calls of a workflow function in %s",
   async (name, [command, ...args]) => {
     await project.write({ "guarded.mjs": GUARDED });
     const printed = await project.run(command, ...args, "guarded.mjs", `./guarded-${name}`);
@@ -83,7 +85,7 @@ test.each([["Node", ["node"]], ...ENGINES] as const)(
     // call.
     const named = name === "Deno" ? "" : "5 crypto.randomUUID()\n";
     const through = name === "Bun" ? "" : " through uuid";
-    expect(printed).toBe(`${named}7 crypto.randomUUID()${through}\n10 Date.now()\n3 true\n`);
+    expect(printed).toBe(`${named}7 crypto.randomUUID()${through}\n10 new Date()\n3 true\n`);
   },
   120_000,
 );

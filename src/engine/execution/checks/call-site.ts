@@ -51,7 +51,7 @@ export function describeCallSite(site: CallSite | null): string | null {
 export function bundledLocation(site: CallSite | null, index: number): string | null {
   const locations = locationsOf(site);
   const ownFolder = findOwnFolder();
-  const isBundled = locations.every((one) => one.includes(ownFolder) || /^node:/.test(one));
+  const isBundled = locations.every((one) => one.includes(ownFolder) || /^node:|\D$/.test(one));
   return isBundled ? (locations[index] ?? null) : null;
 }
 

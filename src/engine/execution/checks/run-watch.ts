@@ -63,10 +63,10 @@ const PACKAGE = /.*node_modules[\\/]((?:@[^\\/]+[\\/])?[^\\/]+)/;
  */
 const AI_SDK = /^(ai|@ai-sdk)\b/;
 /**
- * Types whose methods return nothing, so that what they call cannot reach the function. Monitoring
- * agents hook into both, and a minifier keeps their names.
+ * The methods of `console` and of loggers. They return nothing, so what they call cannot reach the
+ * function. Monitoring agents hook into them, and a minifier keeps their names.
  */
-const LOGGER = /^(console|Console|Pino)$/;
+const LOG_METHOD = /^(log|trace|debug|info|warn|error|fatal)$/;
 
 let ownFolder: string | undefined;
 /**
@@ -159,7 +159,7 @@ export class RunWatch {
       unguarded(() => {
         const frames = captureFrames(wrapper, FRAMES_MAX);
         this.#source.findFunction(frames);
-        if (frames.some((frame) => LOGGER.test(frame.getTypeName() ?? ""))) return;
+        if (frames.some((frame) => LOG_METHOD.test(frame.getMethodName() ?? ""))) return;
         this.#seen.push({ path, frame: frames[0], site: captureCallSite(wrapper, FRAMES_MAX) });
       });
     };

@@ -14,7 +14,7 @@ type Callee = (...args: never[]) => unknown;
 /** A frame of a stack. Only V8 has the two optional methods. */
 export type Frame = Pick<
   NodeJS.CallSite,
-  "getScriptNameOrSourceURL" | "getLineNumber" | "getColumnNumber" | "getTypeName"
+  "getScriptNameOrSourceURL" | "getLineNumber" | "getColumnNumber" | "getMethodName"
 > &
   Partial<Pick<NodeJS.CallSite, "getEnclosingLineNumber" | "getEnclosingColumnNumber">>;
 
