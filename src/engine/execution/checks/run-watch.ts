@@ -116,7 +116,9 @@ export class RunWatch {
   }
 
   called(callee: Callee, call: string): void {
-    if (this.isWatching) this.#source.called(callee, call);
+    // Outside production the application's other functions block too, so they need not be learned.
+    const isNeeded = this.#guard.isProduction || this.#source.isStarting;
+    if (this.isWatching && isNeeded) this.#source.called(callee, call);
   }
 
   /**

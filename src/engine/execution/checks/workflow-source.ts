@@ -55,6 +55,11 @@ export class WorkflowSource {
     this.#fn = fn;
   }
 
+  /** True from `starting` until the next stack has been searched for the workflow function. */
+  get isStarting(): boolean {
+    return this.#caller !== null;
+  }
+
   /** The function above `callee` is about to call the workflow function. */
   starting(callee: Callee): void {
     this.#caller = stretchOf(captureFrames(callee, 1)[0]);
