@@ -11,6 +11,7 @@ import {
 } from "../../errors/index.ts";
 import { unreachable } from "../../util/base/assert.ts";
 import { isThenable } from "../../util/base/thenable.ts";
+import { detached } from "../../util/system/async-context.ts";
 import type { Scheduler, TimerHandle } from "../../util/system/scheduler.ts";
 import { type AttemptSpan, activeTracing } from "../execution/base/tracing.ts";
 import type { Operation, StepWork } from "../execution/operations/operation.ts";
@@ -82,6 +83,8 @@ export class StepAttempt {
   #clock: AttemptClock | null = null;
   #span: AttemptSpan | null = null;
   #reader: StepReader | undefined;
+  /** True if the function has returned a thenable. */
+  #isAsync = false;
   /**
    * The `StepReaders` that counts this attempt as a retry. It is kept here, because the run may
    * have another executor, with another count, when the attempt ends.
@@ -115,31 +118,41 @@ export class StepAttempt {
    * returns.
    */
   start(): void {
-    const { work, slot, node } = this.#options;
+    const { work, slot } = this.#options;
     this.step.started();
     if (work.settings.timeouts !== NO_TIMEOUTS) this.#startClock();
-    const span = activeTracing(node.logger)?.attempt(this.#options, slot.trace) ?? null;
-    this.#span = span;
     let result: unknown;
-    let pending: Promise<unknown> | null = null;
     if (this.number > 1) this.#countRetry();
     this.#reader = slot.executor?.stepReaders?.started(slot.closures === 0);
-    const fn = this.#reader?.around(work.fn) ?? work.fn;
     slot.closures += 1;
     try {
-      const context = new Proxy(this.step, SPREADABLE);
-      result = span === null ? fn(context) : span.call(fn, context);
-      // This is inside the `try`, because reading `then` of the user's value can run a getter that
-      // throws.
-      if (isThenable(result)) pending = Promise.resolve(result);
+      result = detached(StepAttempt.#call, this);
     } catch (error) {
       this.#functionEnded({ type: "threw", error });
       return;
     } finally {
       slot.closures -= 1;
     }
-    if (pending === null) this.#functionEnded({ type: "returned", value: result });
-    else this.#waitFor(pending);
+    if (this.#isAsync) this.#waitFor(result as Promise<unknown>);
+    else this.#functionEnded({ type: "returned", value: result });
+  }
+
+  /**
+   * The part of `start` that has an async context of its own. A function that calls `enterWith` or
+   * `withScope` before its first `await` changes the context of its caller, which goes on to start
+   * the steps of other tenants.
+   */
+  static #call(this: void, attempt: StepAttempt): unknown {
+    const { work, slot, node } = attempt.#options;
+    const span = activeTracing(node.logger)?.attempt(attempt.#options, slot.trace) ?? null;
+    attempt.#span = span;
+    const fn = attempt.#reader?.around(work.fn) ?? work.fn;
+    const context = new Proxy(attempt.step, SPREADABLE);
+    const result = span === null ? fn(context) : span.call(fn, context);
+    // A lazy thenable, such as a query builder, starts its work in `then`, which must get this
+    // context too.
+    attempt.#isAsync = isThenable(result);
+    return attempt.#isAsync ? Promise.resolve(result) : result;
   }
 
   // Separate from `start`, because V8 allocates what closures capture on entering their function,
