@@ -46,7 +46,7 @@ const payroll = defineWorkflow(
   {
     name: "payroll",
     version: 1,
-    stepDefaults: { retry: { maximumAttempts: 2, whenExhausted: "park", whenUnstorable: "park" } },
+    stepDefaults: { retry: { maximumAttempts: 2, whenExhausted: "park" } },
   },
   async (ctx, names: string[]) =>
     ctx.map("people", names, async (item, name) => {

@@ -42,10 +42,11 @@ const checkout = defineWorkflow(
       // With a real provider: pass the idempotencyKey of the step, to refund as well.
       await saga.step(
         "charge",
-        async () => {
+        async ({ abortSignal }) => {
           onCharging();
-          // A cancellation does not stop the provider, so the saga waits for its answer.
-          await setTimeout(200);
+          // A cancellation does not abort a step that has a compensation. The saga waits for the
+          // provider's answer, and then refunds the charge.
+          await setTimeout(200, null, { signal: abortSignal });
           balance += order.cents;
           return { chargeId: `charge-${order.id}`, cents: order.cents };
         },

@@ -193,7 +193,7 @@ class ModelCalls {
       const response = await context.step(
         this.#name,
         support.rules.recordsToolCalls ? recording : attempt,
-        withoutValue({ ...providerStep(this.#options) }),
+        withoutValue({ ...providerStep(this.#options) }, TOO_LARGE),
       );
       usage.add(response.usage);
       uiTools.expectCalls(response, this.#stream);
@@ -243,12 +243,12 @@ function rethrowEnding({ prompt }: ModelCall, support: AgentSupport): void {
   }
 }
 
+const TOO_LARGE =
+  "Store generated files elsewhere with the option `saveFile` of ai.model, or raise payloadBytesMax";
+
 /** Adds the remedy to the error for a response, or a chunk of it, that is too large. */
 function withAdvice(error: unknown): unknown {
-  if (error instanceof PayloadTooLargeError) {
-    error.message +=
-      ". Store generated files elsewhere with the option `saveFile` of ai.model, or raise payloadBytesMax";
-  }
+  if (error instanceof PayloadTooLargeError) error.message += `. ${TOO_LARGE}`;
   return error;
 }
 

@@ -141,7 +141,7 @@ export function owedTexts(
   if (left.length > OWED_SHOWN_MAX) left.splice(OWED_SHOWN_MAX, Infinity, "and more");
   if (left.length > 0)
     lines.push(
-      `Has given up the step ${left.join(", ")}. If it was parked, its history has the idempotency key. Check the effect, then: raftwork dismiss ${name}`,
+      `Has given up the step ${left.join(", ")}, which may have taken effect. The log has its idempotency key, or the history if it was parked. Check the effect, then: raftwork dismiss ${name}`,
     );
   const signals = run.unconsumedSignals.map((one) => `${one.name} (event ${one.index})`);
   if (signals.length > OWED_SHOWN_MAX) signals.splice(OWED_SHOWN_MAX, Infinity, "and more");

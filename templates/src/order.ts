@@ -18,7 +18,7 @@ export const order = defineWorkflow(
     version: 1,
     signals: { packed: signal() },
     // A step that keeps failing is parked: it waits for you, instead of failing the order.
-    stepDefaults: { retry: { whenExhausted: "park", whenUnstorable: "park" } },
+    stepDefaults: { retry: { whenExhausted: "park" } },
   },
   async (ctx, { item, cents }: Order) => {
     // A replicated variable is stored, and can be read from outside the run.

@@ -55,6 +55,9 @@ import {
   waiter,
 } from "./workflows.mjs";
 
+/** Makes the refusal of a result reach the caller. */
+const NO_PARKING = { retry: { whenUnstorable: "fail" } };
+
 const BYTES = "a history of the most bytes";
 const EVENTS = "a history of the most events";
 const FAILED = "a page of the largest failed runs";
@@ -352,7 +355,7 @@ export const SHARED_CALLS = {
 /** Calls that exist only in the process of a node. */
 export const NODE_CALLS = {
   "WorkflowContext.step": [
-    ...oneValue(inWorkflow((ctx, value) => ctx.step("make", () => value))),
+    ...oneValue(inWorkflow((ctx, value) => ctx.step("make", () => value, NO_PARKING))),
     ...oneError(
       inWorkflow((ctx, message) =>
         ctx
@@ -444,7 +447,9 @@ export const NODE_CALLS = {
   "SagaCalls.saga": NOTHING,
   "Saga.addCompensation": NOTHING,
   "Saga.step": oneValue(
-    inWorkflow((ctx, value) => ctx.saga("order", (saga) => saga.step("make", () => value))),
+    inWorkflow((ctx, value) =>
+      ctx.saga("order", (saga) => saga.step("make", () => value, NO_PARKING)),
+    ),
   ),
 
   "RunCalls.runChild": [

@@ -40,7 +40,7 @@ describe("resolveRetryPolicy", () => {
       jitter: "equal",
       nonRetryableErrors: [],
       whenExhausted: "fail",
-      whenUnstorable: null,
+      whenUnstorable: "park",
       shouldRetry: null,
     };
     expect(resolveRetryPolicy(undefined, "retry")).toEqual(expected);

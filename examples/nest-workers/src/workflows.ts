@@ -25,7 +25,7 @@ export class FulfilOrder implements WorkflowProvider {
     {
       name: "fulfil-order",
       version: 1,
-      stepDefaults: { retry: { whenExhausted: "park", whenUnstorable: "park" } },
+      stepDefaults: { retry: { whenExhausted: "park" } },
     },
     async (ctx, order: Order) => {
       const progress = await ctx.replicatedVar("progress", "charging");

@@ -24,8 +24,9 @@ export type RunStatus =
  *   leader's sample of the sleeping runs.
  * - `diverges`: it is in that sample, and would go another way with the leader's code.
  * - `paused`: a step with `whenExhausted: "pause"` has exhausted its attempts.
- * - `parked`: a step with `whenExhausted: "park"` has exhausted its attempts; or it has ended with
- *   `leftParked`, and none of `failed`, `compensation` and `saga` applies.
+ * - `parked`: a step has returned a value that cannot be stored, or has exhausted its attempts with
+ *   `whenExhausted: "park"`; or it has ended with `leftParked`, and none of `failed`,
+ *   `compensation` and `saga` applies.
  * - `saga`: it was cut off inside a saga, which is neither completed nor undone, and neither
  *   `failed` nor `compensation` applies.
  * - `retrying`: a step has failed three or more times and is being retried.

@@ -52,7 +52,8 @@ export interface StepOptions {
   /**
    * What the step does when it is cancelled, besides firing its abort signal. With `try`, it
    * rejects at once, and the result of a running attempt is discarded. With `wait`, it waits for
-   * that attempt, until its `timeout` or for 30 s, and resolves if the attempt succeeds.
+   * that attempt, until its `timeout` or for 30 s, and resolves if the attempt succeeds. A step
+   * with `compensate` is always waited for, and its signal fires early only with `try`.
    * @defaultValue "wait" in a saga, otherwise "try"
    */
   cancellation?: "try" | "wait" | undefined;
@@ -138,7 +139,8 @@ export interface StepContext {
   /**
    * Aborted when the attempt's result is no longer needed. `reason.code` is ERR_STEP_TIMEOUT,
    * ERR_HEARTBEAT_TIMEOUT, ERR_CANCELLED, ERR_RUN_CLOSED, ERR_NOT_LEADER (the leader that started
-   * the attempt has lost leadership or abandoned it) or ERR_RUNTIME_CLOSED (shutdown).
+   * the attempt has lost leadership or abandoned it) or ERR_RUNTIME_CLOSED (shutdown). A
+   * cancellation lets a step with `compensate` finish.
    */
   readonly abortSignal: AbortSignal;
   /** Logger that adds workflow id, run number, operation key and attempt to every line. */

@@ -5,7 +5,8 @@ import type { StepContext, StepFn, StepOptions } from "./context.ts";
 export interface SagaStepOptions<T> extends StepOptions {
   /**
    * Undoes the step if the saga fails later. It gets the step's result and runs as a separate step
-   * with the same options, except `semantics`.
+   * with the same options, except `semantics`. A cancellation lets such a step finish. If it fails
+   * with an unknown outcome, as after a timeout, its run needs attention.
    * @defaultValue nothing is undone
    */
   compensate?: ((result: T, step: StepContext) => void | Promise<void>) | undefined;

@@ -87,7 +87,8 @@ async function runOnNode(
     const input = { command, params, senderNodeId };
     return scoped.step(command, (step) => handlers.execute(input, step), {
       runOn: { label: `node:${nodeId}` },
-      retry: { maximumAttempts: 1 },
+      // The sender waits for the reply, and the node's later commands wait behind it.
+      retry: { maximumAttempts: 1, whenUnstorable: "fail" },
       priority: PRIORITY,
     });
   };

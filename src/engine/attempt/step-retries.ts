@@ -103,11 +103,10 @@ export class StepRetries {
     if (isGivenUp(failure)) return { type: "retry", delayMs: 0 };
     // Another attempt of a transaction would return the same kind of result, so this one is its
     // last.
-    const isLast = isRolledBack(failure);
-    if (isLast && policy.whenUnstorable !== null)
+    if (isRolledBack(failure))
       return policy.whenUnstorable === "park" ? { type: "exhausted" } : NOT_RETRIED;
     const decision = retryDecision({
-      policy: { ...policy, maximumAttempts: isLast ? 1 : policy.maximumAttempts + this.#uncounted },
+      policy: { ...policy, maximumAttempts: policy.maximumAttempts + this.#uncounted },
       attempt: attempt - this.#attemptsBefore,
       waits: this.#waits,
       error,

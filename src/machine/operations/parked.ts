@@ -10,8 +10,8 @@
  * - a step that is still parked when the run ends;
  * - a step that was parked with an unknown outcome (it may have taken effect) and never got a
  *   result;
- * - in a saga whose steps park, a step that fails with an unknown outcome;
- * - a step with a compensation or with `whenUnstorable: "park"` whose result could not be stored;
+ * - a step that fails with an unknown outcome, if it has a compensation or its saga's steps park;
+ * - a step whose result could not be stored, and that could not park or has a compensation;
  * - an open saga and its steps with a recorded start, if the run is *cut off*: it is terminated,
  *   times out or fills its history. No compensation runs then.
  *

@@ -2,11 +2,13 @@
  * Retry policies: how often and when a failed step is retried. The decision is made once and
  * recorded as a command; it is never recomputed.
  */
+import { types } from "node:util";
 import {
   InvalidArgumentError,
   RaftworkError,
   type RaftworkErrorOptions,
 } from "../../errors/index.ts";
+import { catchRejection, isThenable } from "../../util/base/thenable.ts";
 import type { Random } from "../../util/system/random.ts";
 import {
   DURATION_MS_MAX,
@@ -44,11 +46,10 @@ export interface RetryPolicy {
    */
   whenExhausted?: "fail" | "park" | "pause" | undefined;
   /**
-   * What happens when the step returns a value that cannot be stored or is too large. With `fail`,
-   * the step fails. With `park`, it is parked at once, so that an operator can complete it. It has
-   * had its effect, so only a retry that asks for that repeats it.
-   * @defaultValue "fail", but `whenExhausted` applies to a transaction, and its "park" to a step
-   * with a compensation
+   * What happens when the step returns a value that cannot be stored or is too large. With `park`,
+   * it is parked at once, so that an operator can complete it. It has had its effect, so only a
+   * retry that asks for that repeats it. With `fail`, the step fails despite its effect.
+   * @defaultValue "park"
    */
   whenUnstorable?: "fail" | "park" | undefined;
   /** Error classes or names. An error is not retried if it or one of its causes matches one. */
@@ -57,7 +58,7 @@ export interface RetryPolicy {
     | undefined;
   /**
    * Called after a failure, on the node that ran the attempt. If it returns false or throws, the
-   * step is not retried.
+   * step is not retried. It must not be async.
    */
   shouldRetry?: ((error: Error, attempt: number) => boolean) | undefined;
 }
@@ -72,8 +73,7 @@ export interface ResolvedRetryPolicy {
   readonly maximumDurationMs: number | null;
   readonly jitter: "none" | "full" | "equal";
   readonly whenExhausted: "fail" | "park" | "pause";
-  /** Null if it is not set. */
-  readonly whenUnstorable: "fail" | "park" | null;
+  readonly whenUnstorable: "fail" | "park";
   readonly nonRetryableErrors: ReadonlyArray<string | (abstract new (...args: never[]) => Error)>;
   readonly shouldRetry: ((error: Error, attempt: number) => boolean) | null;
 }
@@ -187,7 +187,10 @@ export function resolveRetryPolicy(
         : parseTimeLeft(checked.maximumDuration, `${field}.maximumDuration`),
     jitter: checkJitter(checked.jitter ?? "equal", `${field}.jitter`),
     whenExhausted: checkOnExhausted(checked.whenExhausted ?? "fail", `${field}.whenExhausted`),
-    whenUnstorable: checkWhenUnstorable(checked.whenUnstorable ?? null, `${field}.whenUnstorable`),
+    whenUnstorable: checkWhenUnstorable(
+      checked.whenUnstorable ?? "park",
+      `${field}.whenUnstorable`,
+    ),
     nonRetryableErrors: checkErrorKinds(
       checked.nonRetryableErrors ?? [],
       `${field}.nonRetryableErrors`,
@@ -253,7 +256,10 @@ function refusalOf(
   if (policy.shouldRetry === null || isLast) return null;
   try {
     const asError = isInstance(error, Error) ? error : errorOf(failureOf(error));
-    return policy.shouldRetry(asError, attempt) ? null : fail("shouldRetry");
+    const answer: unknown = policy.shouldRetry(asError, attempt);
+    if (!isThenable(answer)) return answer ? null : fail("shouldRetry");
+    catchRejection(answer, () => {});
+    throw asyncRefusal("retry.shouldRetry", "one that returns a promise");
   } catch (thrown) {
     return { type: "fail", reason: "shouldRetryThrew", thrown };
   }
@@ -339,8 +345,8 @@ function checkOnExhausted(value: unknown, field: string): ResolvedRetryPolicy["w
   });
 }
 
-function checkWhenUnstorable(value: unknown, field: string): "fail" | "park" | null {
-  if (value === null || value === "fail" || value === "park") return value;
+function checkWhenUnstorable(value: unknown, field: string): "fail" | "park" {
+  if (value === "fail" || value === "park") return value;
   throw new InvalidArgumentError({ field, expected: '"fail" or "park"', found: shown(value) });
 }
 
@@ -367,8 +373,19 @@ function checkHook(
   field: string,
 ): ResolvedRetryPolicy["shouldRetry"] {
   if (value === undefined) return null;
+  if (types.isAsyncFunction(value)) throw asyncRefusal(field, "an async function");
   if (typeof value === "function") return value;
   throw new InvalidArgumentError({ field, expected: "a function", found: typeof value });
+}
+
+/** A promise is truthy, so every error would be retried, whatever the promise resolves with. */
+function asyncRefusal(field: string, found: string): InvalidArgumentError {
+  return new InvalidArgumentError({
+    field,
+    expected: "a function that returns a boolean",
+    found,
+    advice: "Remove async, or decide in the step and throw a NonRetryableError there",
+  });
 }
 
 function shown(value: unknown): string {

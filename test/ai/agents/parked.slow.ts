@@ -10,7 +10,7 @@ import { z } from "zod";
 import { calls, lastResults, rounds, SDKS, type Sdk, says } from "../support/sdks.ts";
 
 const { ai, mock } = SDKS[0] as Sdk;
-const park = { retry: { whenExhausted: "park", whenUnstorable: "park" } } as const;
+const park = { retry: { whenExhausted: "park" } } as const;
 
 async function started({ isModelUp = true, own = {} as StepOptions }) {
   const world = { isModelUp };
@@ -49,9 +49,4 @@ test("a tool parks by its own option, and the model gets the operator's value", 
   const [step] = (await chat.run.describe()).pendingOperations;
   await chat.run.completeStep(step?.key ?? "", "refunded by hand");
   expect(await chat.run.waitForCompletion()).toContain("refunded by hand");
-});
-
-test("a tool with a totalTimeout is not refused for the defaults' whenUnstorable", async () => {
-  await using chat = await started({ own: { totalTimeout: "10m" } });
-  expect(await chat.run.waitForCompletion()).toContain("the bank is down");
 });

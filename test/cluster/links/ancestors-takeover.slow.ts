@@ -275,7 +275,9 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
             case "result":
               return () => 1;
             default:
-              return ctx.step("bad", () => Symbol("s") as unknown);
+              return ctx.step("bad", () => Symbol("s") as unknown, {
+                retry: { whenUnstorable: "fail" },
+              });
           }
         }),
       ],

@@ -341,11 +341,7 @@ const PARKING_CHECKS: Readonly<Record<string, Check>> = {
       const isOpen =
         site.work.undo !== undefined && site.sagas.length > 0 && effect.undoneBy.length === 0;
       if (!isOpen || facts.hasCompleted(run, site.sagas) || run.needsLook !== null) continue;
-      // Graphs have no `stepDefaults`, and their nodes never park. The check of all programs has
-      // counted these.
-      const isOfGraph = /graph/.test(run.workflowName);
-      if (!isOfGraph || !facts.isInDoubt(effect))
-        yield `${site.path} stands, and ${runName(run)} is ${run.status}`;
+      yield `${site.path} stands, and ${runName(run)} is ${run.status}`;
     }
   },
 };

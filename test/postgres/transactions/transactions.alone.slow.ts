@@ -314,7 +314,8 @@ describe("a transaction is rolled back", () => {
 
   test.each(cases)("when $when", async ({ end, error }) => {
     const fn = db.transaction((tx) => save(tx).then(() => end(tx)));
-    await expect(runStep(fn)).rejects.toMatchObject(error);
+    const options = { retry: { maximumAttempts: 1, whenUnstorable: "fail" } } as const;
+    await expect(runStep(fn, options)).rejects.toMatchObject(error);
     expect(await names()).toEqual([]);
     expect(await query(url, "select key from raftwork.steps")).toEqual([]);
     const open = "select 1 from pg_stat_activity where state like 'idle in transaction%'";
@@ -375,11 +376,15 @@ describe("a commit that is in progress", () => {
     };
   }
 
-  function payOn(on: WorkflowRuntime, fn: StepFn<number>) {
+  /** By default a cancellation aborts the step, which closes its connection. */
+  function payOn(on: WorkflowRuntime, fn: StepFn<number>, cancellation: "try" | "wait" = "try") {
     const compensated: number[] = [];
     const pay = on.registerWorkflow("pay", 1, async (ctx) =>
       ctx.saga("order", async (saga) => {
-        await saga.step("debit", fn, { compensate: (id) => void compensated.push(id) });
+        await saga.step("debit", fn, {
+          cancellation,
+          compensate: (id) => void compensated.push(id),
+        });
         await saga.sleep("1d");
       }),
     );
@@ -391,10 +396,8 @@ describe("a commit that is in progress", () => {
     { refuses: true, expected: [] },
   ])("at a cancellation is compensated unless refused: $refuses", async ({ refuses, expected }) => {
     const commits = await holdCommits(refuses);
-    const lines: LogLine[] = [];
-    const logged = await openRuntime({ logger: recordingLogger(lines) });
-    const { pay, compensated } = payOn(logged, db.transaction(save));
-    const run = await logged.startWorkflow(pay);
+    const { pay, compensated } = payOn(runtime, db.transaction(save));
+    const run = await runtime.startWorkflow(pay);
     await commits.reached();
     await run.cancel();
     const ended = run.waitForCompletion().catch((error: Error) => error.name);
@@ -402,7 +405,26 @@ describe("a commit that is in progress", () => {
     expect(await ended).toBe("WorkflowCancelledError");
     expect(compensated).toEqual(expected);
     expect(await names()).toHaveLength(expected.length);
-    expect(lines.filter(({ message }) => message.includes("unknown"))).toEqual([]);
+    // The error of an aborted step is no proof, so the refusal is reported.
+    expect((await run.describe()).needsLook).toBe(refuses ? "parked" : null);
+  });
+
+  test("follows a cancellation that arrives during the function, and is compensated", async () => {
+    const [inserted, cancelled] = [latch(), latch()];
+    const debit = db.transaction(async (tx) => {
+      const id = await save(tx);
+      inserted.open();
+      await cancelled.opened;
+      return id;
+    });
+    const { pay, compensated } = payOn(runtime, debit, "wait");
+    const run = await runtime.startWorkflow(pay);
+    await inserted.opened;
+    await run.cancel();
+    // A query is answered after the function has consumed the cancellation.
+    await run.query("none").catch(cancelled.open);
+    await expect(run.waitForCompletion()).rejects.toThrow("cancelled");
+    expect([compensated, (await run.describe()).needsLook]).toEqual([[1], null]);
   });
 
   test("is not ended by the next attempt", async () => {
@@ -445,7 +467,8 @@ describe("a commit that is in progress", () => {
     await run.waitForCompletion().catch(commits.open);
     expect(compensated).toEqual([]);
     const unknown = lines.filter(({ message }) => message.includes("outcome of a step is unknown"));
-    expect(unknown).toMatchObject([{ level: "warn", fields: { step: "debit" } }]);
+    expect(unknown[0]).toMatchObject({ level: "warn", fields: { step: "debit" } });
+    expect((await run.describe()).needsLook).toBe("parked");
   });
 });
 
@@ -907,7 +930,10 @@ describe("a transaction whose result cannot be stored", () => {
     );
   };
 
-  test.each([{}, { whenExhausted: "park", whenUnstorable: "fail" }] as const)(
+  test.each([
+    { whenUnstorable: "fail" },
+    { whenExhausted: "park", whenUnstorable: "fail" },
+  ] as const)(
     "fails its step in the first attempt, and says that it was rolled back (%j)",
     async (retry) => {
       const workflow = markPaid(retry);
@@ -919,7 +945,7 @@ describe("a transaction whose result cannot be stored", () => {
     },
   );
 
-  test.each([{ whenExhausted: "park" }, { whenUnstorable: "park" }] as const)(
+  test.each([{}, { whenExhausted: "pause" }] as const)(
     "parks at once with %j, and a plain retry commits it once",
     async (retry) => {
       const workflow = markPaid(retry);

@@ -102,23 +102,6 @@ test("a fork of a cause skips a parent whose child would repeat a step that has 
   expect(ledger.effects).toEqual(["child"]);
 });
 
-test("steps that a plain retry repeats do not share a cause with those that it skips", async () => {
-  const order = defineWorkflow({ name: "order", version: 1 }, async (ctx, isGuarded: boolean) => {
-    const retry = {
-      whenExhausted: "park",
-      whenUnstorable: isGuarded ? "park" : undefined,
-    } as const;
-    await ctx.saga("order", (saga) =>
-      saga.step("pay", () => new Response("paid"), { retry, compensate() {} }),
-    );
-  });
-  await using served = await openServed([order]);
-  for (const isGuarded of [true, false]) await served.runtime.startWorkflow(order, isGuarded);
-  const causes = async () => (await served.get<CausesAnswer>("/causes")).body.causes;
-  await expect.poll(causes, EVENTUALLY).toMatchObject([{ count: 1 }, { count: 1 }]);
-  expect(new Set((await causes()).map(repairOf))).toEqual(new Set(["complete", "retry"]));
-});
-
 test("each parked step of a cause is completed with the value, and each run is audited", async () => {
   const lines: LogLine[] = [];
   await using served = await openServed([invoice], {}, recordingLogger(lines));

@@ -133,7 +133,7 @@ describe("an order across a restart", () => {
 
 test("a row that contains a decimal is refused, and the message names its path and what to store instead", async () => {
   const shop = defineWorkflow({ name: "shop", version: 1 }, async (ctx) =>
-    ctx.step("order", () => findOrder(7n)),
+    ctx.step("order", () => findOrder(7n), { retry: { whenUnstorable: "fail" } }),
   );
   await using runtime = await WorkflowRuntime.open({ dataDir, logger, workflows: [shop] });
   const failed = await runtime.runWorkflow(shop).catch((error: unknown) => error);

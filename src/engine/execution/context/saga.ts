@@ -19,7 +19,7 @@ import { SagaCleanUp } from "../operations/clean-up.ts";
 import type { StepWork } from "../operations/operation.ts";
 import { suppressUnhandled } from "../operations/promise-listeners.ts";
 import { countedAs, handlersAround, type Scope } from "../operations/scope.ts";
-import { refusePark } from "../operations/step-options.ts";
+import { refusePark, undoable } from "../operations/step-options.ts";
 import { notedForAgents } from "./agent-support.ts";
 import { runScope } from "./scope-and-map.ts";
 import { assertFunction, ScopeOperations } from "./scope-operations.ts";
@@ -81,14 +81,15 @@ export class SagaRun {
 
   /** Runs `ctx.step` in a saga, and records its compensation once it has succeeded. */
   step<T>(calls: ScopeOperations, { name, fn, options }: SagaStep<T>): Promise<T> {
-    const { steps } = calls.executor;
+    const { steps, call } = calls.executor;
     const { compensate, ...stepOptions } = options ?? {};
     const plain = steps.work("saga.step", fn, options && stepOptions);
     if (compensate !== undefined) assertFunction(compensate, "saga.step: options.compensate");
     const failedWith = this.#earlier?.failedWith ?? null;
     if (failedWith !== null) return suppressUnhandled(Promise.reject(failedWith));
-    const inSaga = compensate === undefined ? "plain" : "undoable";
-    const work: StepWork = this.#earlier === null ? { ...plain, inSaga } : plain;
+    let work = plain;
+    if (this.#earlier === null)
+      work = compensate ? undoable(plain, call.rules) : { ...plain, inSaga: "plain" };
     const { promise, key: undoes } = calls.create(countedAs("step", name), { name, work });
     const outermost = calls.scope.saga?.outermost;
     const succeeded = (result: T): T => {

@@ -8,6 +8,7 @@ import type { StepFn, StepOptions } from "../../../api/workflows/context.ts";
 import { checkStepQueues } from "../../../api/workflows/queue.ts";
 import { InvalidArgumentError } from "../../../errors/index.ts";
 import { assertWellFormed } from "../../../model/base/names.ts";
+import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import {
   type ResolvedRetryPolicy,
   resolveRetryPolicy,
@@ -35,12 +36,8 @@ export const STEP_OPTIONS: readonly string[] = KEYS.known;
 
 const DEFAULT_POLICY: ResolvedRetryPolicy = resolveRetryPolicy(undefined, "retry");
 const ONCE: ResolvedRetryPolicy = resolveRetryPolicy({ maximumAttempts: 1 }, "retry");
-/**
- * The policy of an `atMostOnce` step whose defaults say `whenUnstorable: "park"`. Such a step never
- * parks, because it must not be retried. The setting is kept so that an operator still learns of a
- * result that could not be stored.
- */
-const ONCE_REPORTED: ResolvedRetryPolicy = { ...ONCE, whenUnstorable: "park" };
+/** An `atMostOnce` step has no `retry` of its own, and takes only this from the defaults. */
+const ONCE_FAILING: ResolvedRetryPolicy = { ...ONCE, whenUnstorable: "fail" };
 
 const constants = new WeakSet<StepOptions>();
 
@@ -53,15 +50,25 @@ export function constantOptions(options: StepOptions): StepOptions {
   return options;
 }
 
-const withoutValues = new WeakSet<StepOptions>();
+const withoutValues = new WeakMap<StepOptions, string>();
 
 /**
  * Marks the options of a step that an operator may not complete with a value when it is parked,
- * such as an agent's call of a model.
+ * such as an agent's call of a model. `fix` tells the operator how to make its result storable.
  */
-export function withoutValue(options: StepOptions): StepOptions {
-  withoutValues.add(options);
+export function withoutValue(options: StepOptions, fix: string): StepOptions {
+  withoutValues.set(options, fix);
   return options;
+}
+
+/**
+ * Returns the work of a step that has a compensation. A cancellation must wait for such a step, or
+ * its effect would stand unnoticed, so `cancellation: "try"` only aborts it.
+ */
+export function undoable(work: StepWork, rules: ReplayRules): StepWork {
+  const isAborted = work.settings.cancellation === "try" && rules.waitsForUndoableSteps;
+  const settings = isAborted ? { ...work.settings, cancellation: "abort" as const } : work.settings;
+  return { ...work, settings, inSaga: "undoable" };
 }
 
 /** Builds the work of steps, with the defaults of one definition. */
@@ -86,17 +93,9 @@ export class StepOptionsReader {
     return this.#defaults?.retry?.whenExhausted === "park";
   }
 
-  /**
-   * Fills in missing options from the definition's defaults. Nothing is validated.
-   *
-   * A default `whenUnstorable` is left out. The caller passes the result to `work` as the step's
-   * own options, and `work` refuses an own `"park"` beside a `totalTimeout`, while it accepts a
-   * default one. `work` fills that default in itself.
-   */
+  /** Fills in missing options from the definition's defaults. Nothing is validated. */
   withDefaults(options: StepOptions): StepOptions {
-    const merged = withDefaults(options, this.#defaults);
-    if (merged.retry?.whenUnstorable === options.retry?.whenUnstorable) return merged;
-    return { ...merged, retry: { ...merged.retry, whenUnstorable: undefined } };
+    return withDefaults(options, this.#defaults);
   }
 
   /** @throws {InvalidArgumentError} naming what is wrong with the function or an option. */
@@ -141,17 +140,12 @@ export function checkStepOptions(options: StepOptions, field: string): void {
 
 const WITH_TOTAL_TIMEOUT = "with totalTimeout, which ends the step";
 
-/** Refuses `"park"` for a step that never parks. @throws {InvalidArgumentError} */
+/** Refuses `whenExhausted: "park"` for a step that must end. @throws {InvalidArgumentError} */
 export function refusePark(options: StepOptions | undefined, field: string, when: string): void {
-  const { whenExhausted, whenUnstorable } = options?.retry ?? {};
-  if (whenExhausted !== "park" && whenUnstorable !== "park") return;
-  const [name, choices] =
-    whenExhausted === "park"
-      ? ["whenExhausted", '"fail" or "pause"']
-      : ["whenUnstorable", '"fail"'];
+  if (options?.retry?.whenExhausted !== "park") return;
   throw new InvalidArgumentError({
-    field: `${field}.retry.${name}`,
-    expected: `${choices} ${when}`,
+    field: `${field}.retry.whenExhausted`,
+    expected: `"fail" or "pause" ${when}`,
     found: '"park"',
   });
 }
@@ -178,14 +172,14 @@ function parseSettings(options: StepOptions, field: string, own?: StepOptions): 
   const semantics = oneOf(`${field}.semantics`, options.semantics, ["atLeastOnce", "atMostOnce"]);
   const isAtMostOnce = semantics === "atMostOnce";
   checkAfterFailure(`${field}.afterFailure`, options.afterFailure);
-  const once = retry?.whenUnstorable === "park" ? ONCE_REPORTED : ONCE;
+  const once = retry?.whenUnstorable === "fail" ? ONCE_FAILING : ONCE;
   return {
     policy: isAtMostOnce ? once : policyOf(retry, field),
     timeouts: parseTimeouts(options, field),
     isAtMostOnce,
     hasOwnExhaustion: own?.retry?.whenExhausted !== undefined,
     hasPark: retry?.whenExhausted === "park",
-    refusesValue: own !== undefined && withoutValues.has(own),
+    refusesValue: own && withoutValues.get(own),
     cancellation:
       cancellation === undefined
         ? null

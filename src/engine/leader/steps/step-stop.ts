@@ -10,11 +10,10 @@
  * effect. The compensation needs the result.
  */
 import type { Outcome } from "../../../model/commands/command.ts";
-import { errorOf, failureOf } from "../../../model/failures/failure.ts";
+import { failureOf } from "../../../model/failures/failure.ts";
 import type { TimerHandle } from "../../../util/system/scheduler.ts";
 import type { Operation } from "../../execution/operations/operation.ts";
-import { isTimeout } from "../tasks/failure-log.ts";
-import { interruption, reportFailure, type Task, type TaskOwner } from "../tasks/task.ts";
+import { interruption, type Task, type TaskOwner } from "../tasks/task.ts";
 
 /**
  * How long the leader waits for a cancelled step without a `timeout`, in ms. A step that ignores
@@ -72,20 +71,6 @@ export class StepStop {
     const { operation } = this.#task;
     if (lost !== "none") return interruption(operation, 1);
     return { type: "failure", failure: failureOf(operation.stoppedBy) };
-  }
-
-  /**
-   * Stops the timer, and logs a failure unless it is just the expected result of a cancellation. An
-   * unknown outcome is always logged.
-   */
-  ended(outcome: Outcome, lost: LostAttempt): void {
-    this.clear();
-    if (outcome.type === "value") return;
-    const isTimedOut = isTimeout(errorOf(outcome.failure));
-    const isCancelled =
-      this.#task.operation.scope.cancelledBy !== null || outcome.failure.code === "ERR_CANCELLED";
-    if (lost !== "none" || isTimedOut) this.#owner.failures.outcomeUnknown(this.#task);
-    else if (!isCancelled) reportFailure(this.#task, this.#owner, outcome);
   }
 
   clear(): void {

@@ -37,7 +37,7 @@ export interface FailedAttempt {
   /** Set if this was the last attempt: whether the step is parked or its run is paused. */
   readonly exhausted?: "park" | "pause" | undefined;
   /** True if `whenUnstorable` parks the step, whatever attempts it has left. */
-  readonly hasEffect?: boolean | undefined;
+  readonly isUnstorable: boolean;
 }
 
 /** Maximum number of lines per period, for steps and for runs each. */
@@ -80,7 +80,7 @@ export class FailureLog {
     if (exhausted !== undefined) {
       const fields = (): object => ({ ...this.#namesOf(task), attempt, err: error });
       const result = exhausted === "park" ? "it is parked" : "its run is paused";
-      const reason = failed.hasEffect
+      const reason = failed.isUnstorable
         ? "a step returned a value that cannot be stored"
         : "a step exhausted its attempts";
       this.#log(this.#steps, `${reason}; ${result}`, fields);
@@ -111,19 +111,18 @@ export class FailureLog {
     const error = errorOf(thrown ?? failure);
     const what = "a step failed and will not be retried";
     this.#log(this.#steps, what, () => ({ ...this.#namesOf(task), attempts, err: error }));
-    const { work, scope } = task.operation;
+    const { work } = task.operation;
     // A failed compensation bypasses the rate limit, because the function may catch the saga's
     // error or lose it in a race.
     if (work.type === "step" && work.undoes !== undefined)
       this.#logger.error(this.#namesOf(task), "a compensation failed; its saga is not undone");
-    else if (scope.saga !== null && isTimeout(error)) this.outcomeUnknown(task);
   }
 
   /**
    * Logs a step that may have taken effect. Never suppressed, because nothing will compensate it.
    */
-  outcomeUnknown(task: Task): void {
-    const fields = { ...this.#namesOf(task), step: task.operation.name };
+  outcomeUnknown(task: Task, idempotencyKey: string): void {
+    const fields = { ...this.#namesOf(task), step: task.operation.name, idempotencyKey };
     this.#logger.warn(fields, "the outcome of a step is unknown; it may have taken effect");
   }
 

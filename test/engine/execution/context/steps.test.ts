@@ -127,7 +127,7 @@ describe("retries", () => {
 });
 
 describe("results", () => {
-  test("a result that cannot be stored fails the step once, with a typed error naming it", async () => {
+  test("with whenUnstorable: fail, a bad result fails the step once, with a typed error naming it", async () => {
     const cyclic: Record<string, unknown> = {};
     cyclic["self"] = cyclic;
     const values: [string, unknown][] = [
@@ -140,10 +140,7 @@ describe("results", () => {
       let runs = 0;
       const workflow = defineWorkflow({ name: "bad", version: 1 }, async (ctx) => {
         const caught = await ctx
-          .step(name, () => {
-            runs += 1;
-            return value;
-          })
+          .step(name, () => ((runs += 1), value), { retry: { whenUnstorable: "fail" } })
           .then(
             () => null,
             (error: unknown) => error,

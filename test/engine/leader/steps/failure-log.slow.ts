@@ -38,7 +38,9 @@ test("each failed attempt, including the last, is logged as a warning with its c
 test("a result that cannot be stored and an interrupted step are also logged as warnings", async () => {
   const lines: LogLine[] = [];
   const workflow = defineWorkflow({ name: "order", version: 1 }, async (ctx) => {
-    const kept = await ctx.step("quote", () => [() => 5]).catch(() => "no quote");
+    const kept = await ctx
+      .step("quote", () => [() => 5], { retry: { whenUnstorable: "fail" } })
+      .catch(() => "no quote");
     const charged = await ctx
       .step("charge", () => new Promise<never>(() => {}), { semantics: "atMostOnce" })
       .catch(() => "not known");

@@ -20,7 +20,8 @@ const codeOf = (promise) => promise.catch((error) => error.cause?.code ?? error.
 const load = defineWorkflow({ name: "load", version: 1 }, async (ctx) => {
   await ctx.waitForSignal("go");
   const variable = await ctx.replicatedVar("variable", null);
-  return [await codeOf(ctx.step("load", () => value)), await codeOf(variable.set(assigned))];
+  const loaded = ctx.step("load", () => value, { retry: { whenUnstorable: "fail" } });
+  return [await codeOf(loaded), await codeOf(variable.set(assigned))];
 });
 const runtime = await TestRuntime.open({ workflows: [load] });
 const run = await runtime.startWorkflow(load);

@@ -9,7 +9,7 @@ import { z } from "zod";
 import { type LogLine, recordingLogger } from "../../../support/recording-logger.ts";
 import type { Context } from "../../../support/workflows.ts";
 
-const retry = { maximumAttempts: 2, initialInterval: 1 };
+const retry = { maximumAttempts: 2, initialInterval: 1, whenUnstorable: "fail" } as const;
 const down = (): never => {
   throw new Error("503");
 };

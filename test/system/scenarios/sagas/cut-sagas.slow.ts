@@ -43,12 +43,12 @@ function graphWith(polls: number, compensate?: () => void) {
 }
 
 /** An order whose charge returns what cannot be stored. It returns the code of its error. */
-function refusedWith(log: unknown[], options: StepOptions, result: unknown, isUndoable = true) {
+function refusedWith(log: unknown[], options: StepOptions, result: unknown) {
   const compensate = (receipt: unknown) => void log.push(receipt);
   return defineWorkflow({ name: "order", version: 1, stepDefaults: options }, async (ctx) =>
     ctx
       .saga("order", async (saga) => {
-        await saga.step("charge", () => result, isUndoable ? { compensate } : {});
+        await saga.step("charge", () => result, { compensate });
         throw Object.assign(new Error("no carrier"), { code: "NO_CARRIER" });
       })
       .catch((error: { code: string }) => error.code),
@@ -227,27 +227,26 @@ describeModes(CALL_MODES, (mode, test) => {
     });
   }
 
-  const PARK = { retry: { whenExhausted: "park" } } as const;
   for (const [code, result] of [
     ["ERR_UNSERIALIZABLE_VALUE", new Response("paid")],
     ["ERR_PAYLOAD_TOO_LARGE", "x".repeat(2 ** 20)],
   ] as const) {
     test(`a charge whose result cannot be stored is listed (${code})`, async () => {
-      const order = refusedWith([], {}, result);
+      const order = refusedWith([], { retry: { whenUnstorable: "fail" } }, result);
       await using runtime = await openIn(mode, [order]);
       const run = await runtime.startWorkflow(order);
       expect(await run.waitForCompletion()).toBe(code);
       expect((await run.describe()).leftParked).toEqual(["order#0/step:charge#0"]);
     });
 
-    test(`a charge whose result cannot be stored parks if it may (${code})`, async () => {
+    test(`a charge whose result cannot be stored parks (${code})`, async () => {
       const refunds: unknown[] = [];
-      const order = refusedWith(refunds, { ...PARK, runOn: "any" }, result);
+      const order = refusedWith(refunds, {}, result);
       await using runtime = await openIn(mode, [order]);
       const run = await runtime.startWorkflow(order);
       await runtime.sleep("1h");
       expect(await run.describe()).toMatchObject({
-        rootCause: expect.stringContaining("a retry repeats its effect"),
+        rootCause: expect.stringContaining("Complete the step with the value"),
         pendingOperations: [{ parked: { isOutcomeUnknown: true } }],
       });
       await run.completeStep("charge", "receipt");
@@ -256,18 +255,4 @@ describeModes(CALL_MODES, (mode, test) => {
       expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
     });
   }
-
-  test("a step without a compensation fails on such a result, and does not park", async () => {
-    const order = refusedWith([], PARK, new Response("paid"), false);
-    await using runtime = await openIn(mode, [order]);
-    expect(await runtime.runWorkflow(order)).toBe("ERR_UNSERIALIZABLE_VALUE");
-  });
-
-  test("the error for a result that cannot be stored shows how to return none", async () => {
-    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-      await ctx.step("mark", (): unknown => new Response("ok"));
-    });
-    await using runtime = await openIn(mode, [workflow]);
-    await expect(runtime.runWorkflow(workflow)).rejects.toThrow("async () => { await …; }");
-  });
 });

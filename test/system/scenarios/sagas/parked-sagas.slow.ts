@@ -167,7 +167,9 @@ describeModes(CALL_MODES, (mode, test) => {
           else resolve();
         });
       const workflow = parking((ctx) =>
-        ctx.saga("order", (saga) => saga.step("charge", charge, { compensate() {} })),
+        ctx.saga("order", (saga) =>
+          saga.step("charge", charge, { cancellation: "try", compensate() {} }),
+        ),
       );
       await using runtime = await openIn(mode, [workflow]);
       const run = await runtime.startWorkflow(workflow);

@@ -59,7 +59,7 @@ describeModes(CLUSTER_MODES, (mode, test) => {
     expect(await run.waitForCompletion()).toBe("yes");
   });
 
-  test("a step on any node that succeeds after the cancellation is compensated", async () => {
+  test("a step on any node that succeeds after its abort is compensated", async () => {
     const ledger = new Map<string, string>();
     let onCharging = (): void => {};
     const isCharging = new Promise<void>((resolve) => (onCharging = resolve));
@@ -72,7 +72,7 @@ describeModes(CLUSTER_MODES, (mode, test) => {
     const compensate = (key: string): void => void ledger.set(key, "refunded");
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.saga("order", async (saga) => {
-        await saga.step("charge", charge, { runOn: "others", compensate });
+        await saga.step("charge", charge, { runOn: "others", compensate, cancellation: "try" });
         await saga.sleep("1d");
       }),
     );

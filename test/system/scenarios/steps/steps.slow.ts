@@ -367,12 +367,14 @@ describeModes(withPostgres(MODES), (mode, test) => {
     });
   });
 
-  test("a result that cannot be stored fails the step, names it, and is not retried", async () => {
+  test("with whenUnstorable: fail, a bad result fails the step, names it, and is not retried", async () => {
     const cyclic: Record<string, unknown> = {};
     cyclic["self"] = cyclic;
     const results = { fn: () => 1, symbol: Symbol("s"), cyclic: { self: cyclic } };
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, which: string) =>
-      ctx.step(which, () => results[which as keyof typeof results]),
+      ctx.step(which, () => results[which as keyof typeof results], {
+        retry: { whenUnstorable: "fail" },
+      }),
     );
     await using runtime = await openIn(mode, [workflow]);
     for (const which of Object.keys(results)) {

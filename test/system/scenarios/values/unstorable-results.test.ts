@@ -1,7 +1,6 @@
 /**
- * Goal: with `whenUnstorable: "park"`, a step whose result cannot be stored neither ends its run
- * nor repeats its effect unasked. Method: one node and three, in every mode, counting the calls of
- * the step.
+ * Goal: a step whose result cannot be stored neither ends its run nor repeats its effect unasked.
+ * Method: one node and three, in every mode, counting the calls of the step.
  */
 import {
   defineGraph,
@@ -10,18 +9,17 @@ import {
   UnserializableValueError,
   type WorkflowRun,
 } from "raftwork";
-import { TestRuntime } from "raftwork/testing";
+import { TestCluster, TestRuntime } from "raftwork/testing";
 import { expect, test as plainTest } from "vitest";
 import { type LogLine, recordingLogger } from "../../../support/recording-logger.ts";
 import type { Context } from "../../../support/workflows.ts";
 import { CALL_MODES, describeModes, openIn } from "../support/modes.ts";
 
-const PARK = { retry: { whenUnstorable: "park" } } as const;
 const SOON = { timeout: "6h" } as const;
 const pay = (): unknown => new Response("paid");
 const codeOf = (error: unknown): unknown => (error as { code: string }).code;
 
-function parking<T>(body: (ctx: Context) => Promise<T>, stepDefaults: StepOptions = PARK) {
+function parking<T>(body: (ctx: Context) => Promise<T>, stepDefaults?: StepOptions) {
   return defineWorkflow({ name: "w", version: 1, stepDefaults }, async (ctx) => body(ctx));
 }
 
@@ -74,6 +72,53 @@ describeModes(CALL_MODES, (mode, test) => {
       expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
     });
   }
+
+  for (const options of [{}, { totalTimeout: "1m" }, { semantics: "atMostOnce" }] as const) {
+    test(`no catch sends the message again (${JSON.stringify(options)})`, async () => {
+      const workflow = parking((ctx) =>
+        ctx.step("pay", pay, { ...options, runOn }).catch(() => ctx.step("again", () => "again")),
+      );
+      await using runtime = await openIn(mode, [workflow]);
+      const run = await runtime.startWorkflow(workflow);
+      await runtime.sleep("1h");
+      await runtime.restart();
+      await run.signal("wake");
+      await runtime.sleep("1h");
+      expect(await parkedOf(run)).toEqual(["step:pay#0"]);
+      await run.completeStep("pay", "receipt");
+      expect(await run.waitForCompletion(SOON)).toBe("receipt");
+      expect([runtime.executions("pay"), runtime.executions("again")]).toEqual([1, 0]);
+    });
+  }
+
+  test("a graph node parks before its onFailure, and a retry by name runs the fixed code", async () => {
+    let isFixed = false;
+    const graph = defineGraph({
+      name: "g",
+      version: 1,
+      start: "pay",
+      nodes: {
+        pay: {
+          execute: () => ({ data: isFixed ? "paid" : pay() }),
+          onFailure: () => [{ nodeName: "again" }],
+        },
+        again: () => {},
+      },
+    });
+    await using runtime = await openIn(mode, [graph]);
+    const run = await runtime.startWorkflow(graph, { initialState: {} });
+    await runtime.sleep("1h");
+    expect(await run.describe()).toMatchObject({
+      needsLook: "parked",
+      rootCause: expect.stringContaining("Deploy the fix, then retry the step by its name"),
+      pendingOperations: [{ parked: { hasEffect: true, canComplete: false } }],
+    });
+    isFixed = true;
+    await run.retry({ step: "pay" });
+    await run.waitForCompletion(SOON);
+    expect(runtime.executions("again")).toBe(0);
+    expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+  });
 
   for (const whenExhausted of ["park", "pause"] as const) {
     test(`a retry of another step passes it by, and one that names it repeats it (${whenExhausted})`, async () => {
@@ -158,7 +203,7 @@ describeModes(CALL_MODES, (mode, test) => {
   });
 });
 
-plainTest("a default parks a step of a handler, and one with whenExhausted: fail", async () => {
+plainTest("a step of a handler parks, even with whenExhausted: fail", async () => {
   const workflow = parking(async (ctx) => {
     let receipt: unknown;
     ctx.onSignal("pay", async (handler) => {
@@ -176,15 +221,28 @@ plainTest("a default parks a step of a handler, and one with whenExhausted: fail
 });
 
 plainTest.each<StepOptions>([{ totalTimeout: "1m" }, { semantics: "atMostOnce" }])(
-  "a step with %j fails, and its run reports it even if the error is caught",
+  "a retry that names a parked step with %j repeats it",
   async (options) => {
-    const workflow = parking((ctx) => ctx.step("pay", pay, options).catch(codeOf));
+    let isFixed = false;
+    const workflow = parking((ctx) => ctx.step("pay", () => (isFixed ? "paid" : pay()), options));
     await using runtime = await TestRuntime.open({ workflows: [workflow] });
     const run = await runtime.startWorkflow(workflow);
     await runtime.sleep("1h");
-    expect(await parkedOf(run)).toEqual([]);
-    expect(await run.waitForCompletion(SOON)).toBe("ERR_UNSERIALIZABLE_VALUE");
-    expect(await run.describe()).toMatchObject({ needsLook: "parked", leftParked: ["step:pay#0"] });
+    await runtime.restart();
+    isFixed = true;
+    await run.retry({ step: "pay" });
+    expect(await run.waitForCompletion(SOON)).toBe("paid");
+  },
+);
+
+plainTest(
+  "an atMostOnce step that is rolled back fails, because it may not be retried",
+  async () => {
+    const error = new UnserializableValueError({ path: "result", reason: "no" });
+    const save = () => Promise.reject(Object.assign(error, { isRolledBack: true }));
+    const workflow = parking((ctx) => ctx.step("save", save, { semantics: "atMostOnce" }));
+    await using runtime = await TestRuntime.open({ workflows: [workflow] });
+    await expect(runtime.runWorkflow(workflow)).rejects.toThrow("failed after 1 attempt");
   },
 );
 
@@ -201,43 +259,30 @@ plainTest("a step with whenUnstorable: fail throws, whatever the defaults say", 
   expect(await run.waitForCompletion(SOON)).toEqual(Array(2).fill("ERR_UNSERIALIZABLE_VALUE"));
 });
 
-plainTest(
-  "without the option, a plain retry repeats a parked step with a compensation",
-  async () => {
-    let isFixed = false;
-    const charge = () => (isFixed ? "paid" : pay());
-    const workflow = parking(
-      (ctx) => ctx.saga("order", (saga) => saga.step("pay", charge, { compensate: () => {} })),
-      { retry: { whenExhausted: "park" } },
+plainTest("a default of fail reaches an atMostOnce step", async () => {
+  const once = (ctx: Context) => ctx.step("pay", pay, { semantics: "atMostOnce" }).catch(codeOf);
+  const workflow = parking(once, { retry: { whenUnstorable: "fail" } });
+  await using runtime = await TestRuntime.open({ workflows: [workflow] });
+  expect(await runtime.runWorkflow(workflow)).toBe("ERR_UNSERIALIZABLE_VALUE");
+});
+
+plainTest("an unknown value of the option is refused", async () => {
+  const retry = { whenUnstorable: "pause" as never };
+  const workflow = parking((ctx) => ctx.step("s", pay, { retry }));
+  await using runtime = await TestRuntime.open({ workflows: [workflow] });
+  await expect(runtime.runWorkflow(workflow)).rejects.toThrow('to be "fail" or "park"');
+});
+
+plainTest.each([
+  ["TestRuntime", TestRuntime],
+  ["TestCluster", TestCluster],
+])(
+  "a test on a %s that awaits the run is told the step, the cause and the repair",
+  async (_, kit) => {
+    const workflow = parking((ctx) => ctx.step("pay", pay));
+    await using runtime = await kit.open({ workflows: [workflow] });
+    await expect(runtime.runWorkflow(workflow)).rejects.toThrow(
+      /result of step "pay".*Response.*Return only the data.*Complete the step with the value/,
     );
-    await using runtime = await TestRuntime.open({ workflows: [workflow] });
-    const run = await runtime.startWorkflow(workflow);
-    await runtime.sleep("1h");
-    isFixed = true;
-    await run.retry();
-    expect(await run.waitForCompletion(SOON)).toBe("paid");
   },
 );
-
-plainTest.each<[string, (ctx: Context) => Promise<unknown>]>([
-  [
-    '"fail" or "park"',
-    (ctx) => ctx.step("s", pay, { retry: { whenUnstorable: "pause" as never } }),
-  ],
-  ['"fail" with totalTimeout', (ctx) => ctx.step("s", pay, { ...PARK, totalTimeout: "1m" })],
-  [
-    '"fail" for a compensation',
-    (ctx) => ctx.saga("order", async (saga) => saga.addCompensation("undo", () => {}, PARK)),
-  ],
-])("the option is refused unless it is %s", async (expected, body) => {
-  const workflow = parking(body, {});
-  await using runtime = await TestRuntime.open({ workflows: [workflow] });
-  await expect(runtime.runWorkflow(workflow)).rejects.toThrow(`whenUnstorable to be ${expected}`);
-});
-
-plainTest("the option is refused for a graph node, which has dead letters", () => {
-  const nodes = { pay: { ...PARK, execute: () => ({}) } };
-  expect(() => defineGraph({ name: "g", version: 1, nodes, start: "pay" } as never)).toThrow(
-    /whenUnstorable.*deadLetter/,
-  );
-});
