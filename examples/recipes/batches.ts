@@ -29,7 +29,7 @@ export const batches = defineWorkflow(
         // After a crash, the same batch may be written again, with the same key.
         ({ idempotencyKey }) => console.log(`wrote ${idempotencyKey} ${batch.join()}`),
         // A step that failed would end the run, and lose this batch.
-        { retry: { whenExhausted: "park", whenUnstorable: "park" } },
+        { retry: { whenExhausted: "park" } },
       );
       events.splice(0, batch.length);
     } while (!ctx.history.continueAsNewSuggested);

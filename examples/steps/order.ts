@@ -67,14 +67,12 @@ const processOrder = defineWorkflow(
     signals: { approved: signal<{ by: string }>() },
     // An order whose run was deleted would start again, because it stays in the file.
     retention: "forever",
-    // A step that runs out of attempts, or returns what cannot be stored, waits for an operator,
-    // and does not fail its order.
+    // A step that runs out of attempts waits for an operator, and does not fail its order.
     stepDefaults: {
       retry: {
         maximumAttempts: 3,
         initialInterval: STEP_MS,
         whenExhausted: "park",
-        whenUnstorable: "park",
       },
     },
   },

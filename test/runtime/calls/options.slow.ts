@@ -72,7 +72,7 @@ describe("calls", () => {
 
   test("payloadBytesMax: a larger payload is refused at the call, and fails a step", async () => {
     const large = defineWorkflow({ name: "large", version: 1 }, async (ctx) =>
-      ctx.step("large", () => "x".repeat(5000)),
+      ctx.step("large", () => "x".repeat(5000), { retry: { whenUnstorable: "fail" } }),
     );
     const world = makeWorld();
     const limits = { payloadBytesMax: 4096 };

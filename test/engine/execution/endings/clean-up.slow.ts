@@ -238,19 +238,19 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
       expect(cause).toBeInstanceOf(ScopeTimeoutError);
     });
 
-    test("aborts it, and neither retries nor undoes it when it throws", async () => {
+    test('aborts it with cancellation "try", and names it instead of undoing it when it throws', async () => {
       const world = new World();
       await world.start((ctx) =>
         ctx.saga("order", async (saga) => {
           await world.do(saga, "reserve");
           const compensate = (): void => void world.log.push("undo charge");
-          await saga.step("charge", world.abortable("charge"), { compensate });
+          await saga.step("charge", world.abortable("charge"), { compensate, cancellation: "try" });
         }),
       );
       await world.cancelAfter(100);
       const log = ["reserve", "aborted charge", "undo reserve"];
       expect(await world.end()).toMatchObject({ status: "cancelled", log });
-      expect(world.unknown).toEqual([]);
+      expect(world.unknown).toEqual(["charge"]);
     });
 
     test.each([
@@ -328,13 +328,16 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
       expect(world.unknown).toEqual(["charge"]);
     });
 
-    test('does not wait for it with cancellation "try"', async () => {
+    test('waits for it even with cancellation "try"', async () => {
       const world = new World();
       await world.start((ctx) =>
         ctx.saga("order", (saga) => world.do(saga, "charge", { ms: 400, cancellation: "try" })),
       );
       await world.cancelAfter(100);
-      expect(await world.end()).toMatchObject({ status: "cancelled", log: [] });
+      expect(await world.end()).toMatchObject({
+        status: "cancelled",
+        log: ["charge", "undo charge"],
+      });
     });
   });
 

@@ -62,7 +62,7 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     file: PARKING,
     original: " || settings.isAtMostOnce)",
     replacement: ")",
-    test: unstorable("a step with %j fails, and its run reports it even if the error is caught"),
+    test: unstorable("an atMostOnce step that is rolled back fails, because it may not be retried"),
   }),
   mutant("parking: a handler parks by default", "one bad message stops an entity", {
     file: PARKING,
