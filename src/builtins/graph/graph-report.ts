@@ -26,6 +26,9 @@ const NAMES_MAX = 10;
 /** The operations for which a `flow` node counts as waiting. */
 const WAIT_KINDS = new Set(["signal", "promise", "child", "condition", "sleep"]);
 
+const STRANDED =
+  "canStart returns false, and no node is left that could change the state; discard this node, or cancel the run";
+
 type Group = "executing" | "waiting" | "failed" | "abandoned";
 
 /** Executions of one node by their outcome so far. */
@@ -67,7 +70,7 @@ interface Reported {
   readonly counts: ReadonlyMap<string, number>;
   readonly changes: GraphChanges;
   readonly support: GraphSupport;
-  /** Returns true if `canStart` refuses a ready item. */
+  /** Returns true if `canStart` refuses an item that is due. */
   readonly isRefused: (item: Item) => boolean;
   readonly isFlow: (item: Item) => boolean;
   /** Maximum size of a response. */
@@ -95,7 +98,7 @@ export function answerFor(ctx: GraphRunContext, run: Reported): void {
   );
   ctx.onQuery(GRAPH_QUERIES.waits, () => waitsOf(run));
   ctx.onQuery<string, number | undefined>(GRAPH_QUERIES.deadLetters, (from = 0) =>
-    deadItems(run.items)
+    deadItems(run)
       .slice(from, from + LISTED_MAX)
       .map((item) => ({ ...deadLetterOf(item), ...(run.isFlow(item) && { isFlow: true }) })),
   );
@@ -176,9 +179,23 @@ function pageOf({ executed, payloadBytesMax }: Reported, from: number): GraphExe
   return checked;
 }
 
-/** Returns the dead letters, in order of creation. */
-export function deadItems(items: Reported["items"]): Item[] {
-  return [...items.values()].filter(({ state }) => state === "dead");
+/** Returns true if there are nodes left, and all of them are due and have not started. */
+export function areAllDue(items: Reported["items"]): boolean {
+  return (
+    items.size > 0 && items.values().every(({ state }) => state === "ready" || state === "gated")
+  );
+}
+
+/**
+ * Returns the dead letters, in order of creation. If `canStart` refuses all nodes that are left, no
+ * node can change the state any more, so they count as dead letters too. They still wait, and start
+ * if a discard or a deployment allows it.
+ */
+export function deadItems({ items, isRefused }: Pick<Reported, "items" | "isRefused">): Item[] {
+  const all = [...items.values()];
+  if (areAllDue(items) && all.every(isRefused))
+    return all.map((item) => ({ ...item, error: STRANDED }));
+  return all.filter(({ state }) => state === "dead");
 }
 
 /**
@@ -270,7 +287,7 @@ function reportOf(run: Reported, hasEnded: boolean): GraphReport {
     waits: hasEnded ? [] : waitsOf(run),
     failed: listOf(failed),
     abandoned: listOf(abandoned),
-    deadLetters: listOf(failed.filter((item) => item.state === "dead")),
+    deadLetters: listOf(hasEnded ? failed.filter((item) => item.state === "dead") : deadItems(run)),
   };
 }
 
