@@ -159,11 +159,11 @@ test("each waiting node says why, and the interpreter's waits do not show", asyn
   held.resolve({});
   for (const [nodeName, standing] of [
     ["review", "Waiting for signal verdict"],
-    ["gated", "Waiting for canStart"],
+    ["gated", "Dead letter: gated"],
   ] as const) {
     const start = { initialState: {}, initialNodes: [{ nodeName }] };
     await served.runtime.startWorkflow(waits, start, { workflowId: nodeName });
-    expect((await runOf(served, nodeName)).standing).toBe(standing);
+    await expect.poll(async () => (await runOf(served, nodeName)).standing).toBe(standing);
   }
 });
 
@@ -202,9 +202,11 @@ test("a run of registered nodes shows its waits and dead letters", async () => {
   await expect
     .poll(() => runOf(served, "a"))
     .toMatchObject({
-      needsLook: null,
-      standing: "Waiting for canStart",
-      graph: { waits: [{ nodeName: "gated", waitsFor: "canStart" }], deadLetters: [] },
+      needsLook: "deadLetter",
+      graph: {
+        waits: [{ nodeName: "gated", waitsFor: "canStart" }],
+        deadLetters: [{ id: "gated#0", lastError: expect.stringContaining("canStart") }],
+      },
     });
   const [first] = (await served.get<HistoryAnswer>("/runs/a/history")).body.events;
   expect(first?.given).toEqual({ value: start });
