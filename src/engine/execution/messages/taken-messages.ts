@@ -460,7 +460,7 @@ export class TakenMessages {
     const readAt = isSame ? this.#unfinished(-1).readAt : Infinity;
     const unread: Message[] = [];
     const lost = new Map<UnhandledReason, Range[]>();
-    if (rules.passesOnStartSignals) lost.set("duringLastStep", [...this.#duringCall]);
+    if (rules.passesOnStartSignals) lost.set("duringLastStep", structuredClone(this.#duringCall));
     for (const message of this.#open) {
       const { at, isUpdate, handler, withStart } = message;
       // The handlers of a graph are the engine's, and lose nothing.
