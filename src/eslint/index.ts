@@ -194,7 +194,6 @@ function floatingCall(source: Source, call: Node): string | undefined {
 
 function replacementFor(path: string): string | undefined {
   if (ID_SOURCES.test(path)) return "ctx.uuid()";
-  if (path.startsWith("Temporal.Now.")) return "Temporal.Instant.fromEpochMilliseconds(ctx.now())";
   return NON_DETERMINISTIC_CALLS.get(path);
 }
 

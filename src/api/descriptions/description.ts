@@ -22,7 +22,8 @@ export type RunStatus =
  * - `definition`: no node has its workflow registered, or the leader has lacked it for a minute.
  * - `blocked`: its function cannot continue on the node that answers, or it is blocked in the
  *   leader's sample of the sleeping runs.
- * - `diverges`: it is in that sample, and would go another way with the leader's code.
+ * - `diverges`: it is in that sample, and would go another way with the leader's code; or the
+ *   guard has found a clock or a random number that may change in a replay.
  * - `paused`: a step with `whenExhausted: "pause"` has exhausted its attempts.
  * - `parked`: a step has returned a value that cannot be stored, or has exhausted its attempts with
  *   `whenExhausted: "park"`; or it has ended with `leftParked`, and none of `failed`,
