@@ -62,6 +62,6 @@ test("an id that the client generates has no digest", async () => {
   const runs = [await client.startWorkflow(refund, 3), ...bulk.map(({ value }) => value)];
   const { machine } = insideOf(served.runtime).core.group.callContext.parts.applyLoop;
   expect(runs.map(({ workflowId }) => readHead(machine.view(), workflowId))).toEqual(
-    Array(3).fill({ runNumber: 1, runsKept: 1 }),
+    Array.from({ length: 3 }, () => ({ runNumber: 1, runsKept: 1 })),
   );
 });

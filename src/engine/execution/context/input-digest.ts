@@ -48,10 +48,10 @@ function sortedJson(value: unknown): string {
   if (value instanceof ArrayBuffer) return sortedJson(new Uint8Array(value));
   if (ArrayBuffer.isView(value))
     return `"${Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString("base64")}"`;
+  const fields = new Map<string, unknown>(Object.entries(value));
   // The stack of an error is left out, because a repeat creates its error elsewhere.
-  const fields =
-    value instanceof Error ? { ...value, name: value.name, message: value.message } : value;
-  const entries = Object.entries(fields).filter(([, field]) => field !== undefined);
+  if (value instanceof Error) fields.set("name", value.name).set("message", value.message);
+  const entries = [...fields].filter(([, field]) => field !== undefined);
   const texts = entries.map(([key, field]) => `${JSON.stringify(key)}:${sortedJson(field)}`);
   return `{${texts.sort().join()}}`;
 }

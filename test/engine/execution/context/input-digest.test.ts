@@ -25,12 +25,12 @@ test.each([
 
 test("inputs that differ have different digests", () => {
   const values = [
-    ...[null, 0, 1, "1", "", true, "true", Number.NaN, Infinity, 2n, [], {}, [1, 2], [2, 1]],
-    ...[["1,2"], { a: null }, { a: 1 }, { b: 1 }, JSON.parse('{"__proto__":1}'), { toJSON: 1 }],
-    ...[new Date(0), new Date(1), new Set([3]), new Set([4]), map(1), map(2), /a/, /a/i],
-    ...[Uint8Array.of(1), Uint8Array.of(2), new URL("https://a.test"), new URL("https://b.test")],
-    ...[new Error("a"), new Error("b"), new RangeError("a")],
-  ];
+    [null, 0, 1, "1", "", true, "true", Number.NaN, Infinity, 2n, [], {}, [1, 2], [2, 1]],
+    [["1,2"], { a: null }, { a: 1 }, { b: 1 }, JSON.parse('{"__proto__":1}'), { toJSON: 1 }],
+    [new Date(0), new Date(1), new Set([3]), new Set([4]), map(1), map(2), /a/, /a/i],
+    [Uint8Array.of(1), Uint8Array.of(2), new URL("https://a.test"), new URL("https://b.test")],
+    [new Error("a"), new Error("b"), new RangeError("a")],
+  ].flat();
   expect(new Set(values.map((value) => digest(value))).size).toBe(values.length);
 });
 

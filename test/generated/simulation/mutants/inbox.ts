@@ -18,8 +18,8 @@ export const INBOX_MUTANTS: readonly Mutant[] = [
   }),
   mutant("inbox: random workflow id", "a start without an id runs twice", {
     file: CALL,
-    original: "=> row.requestId;",
-    replacement: "=> crypto.randomUUID();",
+    original: "?? row.requestId,",
+    replacement: "?? crypto.randomUUID(),",
     test: named("if the delete hangs for longer than request ids live, and the leader dies"),
   }),
   mutant("inbox: request id kept", "a row gets its first refusal at every try", {
