@@ -335,7 +335,7 @@ export class UnawaitedWorkError extends RaftworkError {
   constructor(found: {
     workflowName: string;
     keys: readonly string[];
-    /** File, line and column of a call that started the work. */
+    /** File, line and column of a call that started the work, or of the definition. */
     location: string | null;
     /** Set if the work is that of children. */
     child: { continues: boolean } | null;
@@ -347,7 +347,7 @@ export class UnawaitedWorkError extends RaftworkError {
       : "";
     super(
       `Workflow ${JSON.stringify(workflowName)} ends without awaiting ${keys[0]}${more}` +
-        `${location === null ? "" : `, called at ${location}`}: ` +
+        `${location === null ? "" : ` (see ${location})`}: ` +
         "await every call, with await Promise.all(items.map(async …)) instead of forEach" +
         (child === null
           ? ""

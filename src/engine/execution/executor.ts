@@ -29,7 +29,12 @@ import { RunPause } from "./base/run-pause.ts";
 import type { RunProgress } from "./base/run-progress.ts";
 import type { TurnTaker } from "./base/turn-queue.ts";
 import { captureCallSite, describeCallSite } from "./checks/call-site.ts";
-import { addNextCall, divergenceError, nonDurableAwaitError } from "./checks/divergence.ts";
+import {
+  addNextCall,
+  definedAt,
+  divergenceError,
+  nonDurableAwaitError,
+} from "./checks/divergence.ts";
 import { checksFromStart, RunChecks } from "./checks/run-checks.ts";
 import { Patches } from "./code-changes/patches.ts";
 import type { ContextHost } from "./context/context-host.ts";
@@ -391,7 +396,12 @@ export class RunExecutor implements TurnTaker, ContextHost {
   locateCall(): () => string | null {
     // oxlint-disable-next-line typescript/unbound-method -- not called: only marks where the stack starts
     const site = captureCallSite(this.locateCall, CALL_FRAMES);
-    return () => describeCallSite(site);
+    return () => describeCallSite(site) ?? this.lastLocation;
+  }
+
+  /** The line of the last context call if it was recorded, or else that of the definition. */
+  get lastLocation(): string | null {
+    return this.#observer?.lastCall ?? definedAt(this);
   }
 
   /**
@@ -521,6 +531,8 @@ export class RunExecutor implements TurnTaker, ContextHost {
    */
   blockAfterTurn(error: Error): void {
     this.#mistake ??= error;
+    // The errors of the workflow's later runs and replays then name the line of the call.
+    this.settings.callGuard?.watchAll(this.call.fn);
   }
 
   /** Builds the error for the event `seq`, whose operation `key` the function has not created. */

@@ -177,7 +177,7 @@ test("children are found while they run, after they continued as new, and after 
     );
   await expect.poll(children, EVENTUALLY).toEqual(["g/1 1 running", "g/0 2 completed"]);
   await served.runtime.getRun("g").terminate();
-  await expect.poll(children, EVENTUALLY).toEqual(["g/1 1 terminated", "g/0 2 completed"]);
+  await expect.poll(children, EVENTUALLY).toEqual(["g/1 1 cancelled", "g/0 2 completed"]);
 });
 
 test("of many children 50 are listed, the failed one first", async () => {

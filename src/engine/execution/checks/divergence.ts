@@ -51,16 +51,21 @@ export function divergenceError(
 
 /** Builds the error for a function that awaits something that cannot be replayed. */
 export function nonDurableAwaitError(executor: DivergedRun): NonDurableAwaitError {
-  const { run, operations, call, observer } = executor;
-  const definition = definitionSites.get(call.fn) ?? null;
+  const { run, operations, observer } = executor;
   const error = new NonDurableAwaitError({
     workflowId: run.workflowId,
     lastKey: operations.lastKey,
     lastCall: observer?.lastCall ?? null,
     definition: `${run.workflowName} version ${run.workflowVersion}`,
-    definedAt: bundledLocation(definition, 0) ?? describeCallSite(definition),
+    definedAt: definedAt(executor),
   });
   return AgentSupport.withTools(executor, error, "waits in its schema or elsewhere outside a step");
+}
+
+/** Returns file, line and column of the workflow's definition. */
+export function definedAt({ call }: DivergedRun): string | null {
+  const site = definitionSites.get(call.fn) ?? null;
+  return bundledLocation(site, 0) ?? describeCallSite(site);
 }
 
 const NEXT_CALL = "; its next call on the context is at ";

@@ -136,7 +136,7 @@ export function findDroppedWork(executor: ContextHost): UnawaitedWorkError | nul
   const last = unbegun.at(-1);
   if (last !== undefined && !mayHaveLost(last)) {
     const keys = unbegun.map(({ key }) => key);
-    const location = executor.observer?.lastCall ?? null;
+    const location = executor.lastLocation;
     return new UnawaitedWorkError({ workflowName, keys, location, child: null });
   }
   const children = [...(watch?.children ?? [])].filter(([key, { result }]) => {

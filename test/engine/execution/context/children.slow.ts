@@ -323,7 +323,7 @@ describe("continuing as new", () => {
     await runtime.sleep("1m");
     expect(await runtime.getRun("f").describe()).toMatchObject({
       runNumber: 3,
-      status: "terminated",
+      status: "cancelled",
     });
   });
 });

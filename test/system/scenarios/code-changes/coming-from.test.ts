@@ -43,7 +43,11 @@ describe("ids", () => {
   // `gets` is the result of a start while the first run is open, after it has completed, and after
   // it has failed.
   test.each<{ row: string; options: StartOptions; gets: string }>([
-    { row: "jobId, workflowID, idempotency, Restate's keys", options: { ifRunning: "useExisting" }, gets: "old old old" },
+    {
+      row: "jobId, workflowID, idempotency, Restate's keys",
+      options: { ifRunning: "useExisting" },
+      gets: "old old old",
+    },
     {
       row: "removeOnComplete with removeOnFail, deduplication, singleton skip, USE_EXISTING",
       options: { ifRunning: "useExisting", ifClosed: "startNew" },

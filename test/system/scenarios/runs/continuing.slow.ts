@@ -368,13 +368,13 @@ describeModes(MODES, (mode, test) => {
     });
   const kept = { keepOnContinueAsNew: true } as const;
   const children = [
-    { options: {}, days: 9, second: "terminated", last: "terminated" },
-    { options: kept, days: 9, second: "running", last: "terminated" },
+    { options: {}, days: 9, second: "cancelled", last: "cancelled" },
+    { options: kept, days: 9, second: "running", last: "cancelled" },
     {
-      options: { ...kept, parentClosePolicy: "cancel" },
+      options: { ...kept, parentClosePolicy: "terminate" },
       days: 9,
       second: "running",
-      last: "cancelled",
+      last: "terminated",
     },
     {
       options: { ...kept, parentClosePolicy: "abandon" },

@@ -125,7 +125,7 @@ describeModes(MODES, (mode, test) => {
       const { status, blockedBy } = await world.run.describe();
       expect(status).toBe("running");
       expect(blockedBy).toMatch(
-        /ends without awaiting \S+#0 and 2 more, called at \S*unawaited-work\.test\.ts:\d+.*Promise\.all/,
+        /ends without awaiting \S+#0 and 2 more \(see \S*unawaited-work\.test\.ts:\d+.*Promise\.all/,
       );
       await world.deploy(repaired);
       await world.runtime.sleep("3h");
