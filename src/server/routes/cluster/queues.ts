@@ -1,7 +1,7 @@
 /** Queue routes: list, describe, pause, resume, and set limits. */
 import * as v from "valibot";
 import type { WorkflowQueue } from "../../../api/clients/queue-handle.ts";
-import { type QueueLimitChanges, shownLimits } from "../../../api/workflows/queue.ts";
+import { shownLimits } from "../../../api/workflows/queue.ts";
 import type { Registry } from "../../../engine/execution/operations/registry.ts";
 import type { QueuesAnswer } from "../../../http-api/answers.ts";
 import type { Machine } from "../../../machine/machine.ts";
@@ -114,7 +114,7 @@ export const queueCalls: readonly Route[] = [
     body: limitsBody,
     answers: { 204: null },
     handle: async (call) => {
-      await queueOf(call).update(call.body.limits as QueueLimitChanges | null);
+      await queueOf(call).update(call.body.limits);
       return { status: 204 };
     },
   }),

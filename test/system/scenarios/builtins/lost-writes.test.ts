@@ -18,6 +18,7 @@ type Nodes = { split: void; read: number; store: number };
 type Options = Partial<GraphOptions<Pages, Nodes>>;
 
 const INPUT = { initialState: { texts: [] } };
+const ascending = (one: number, other: number) => one - other;
 const APPENDS: Options = { reducers: { texts: (all, more) => [...all, ...more] } };
 
 /** A fan-out over three pages, and the effects of its nodes. */
@@ -80,7 +81,7 @@ describeModes(MODES, (mode, test) => {
       ({ type, key }) => type === "Checkpoint" && key?.startsWith("step:read"),
     );
     const fork = await run.fork({ from: later?.key ?? "" });
-    expect((await fork.waitForCompletion()).texts.toSorted()).toEqual([1, 2, 3]);
+    expect((await fork.waitForCompletion()).texts.toSorted(ascending)).toEqual([1, 2, 3]);
   });
 
   test("lastWins keeps the last of the parallel writes", async () => {
@@ -100,7 +101,7 @@ describeModes(MODES, (mode, test) => {
     await runtime.sleep("1m");
     expect(seen.stored.size).toBe(1);
     await run.retry();
-    expect((await run.waitForCompletion()).texts.toSorted()).toEqual([1, 2, 3]);
+    expect((await run.waitForCompletion()).texts.toSorted(ascending)).toEqual([1, 2, 3]);
     expect(keys.size).toBe(3);
     expect(seen).toEqual({ stored: new Set([1, 2, 3]), undone: new Set(), fallbacks: 0 });
   });
