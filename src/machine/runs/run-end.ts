@@ -12,6 +12,7 @@ import { isFullHistory } from "../../model/commands/run-commands.ts";
 import { nextStartKey } from "../../model/commands/run-links.ts";
 import { encodeRunRecord, packHistory } from "../../model/runs/run-record.ts";
 import { historyKey, runKey, statusKey } from "../../model/state/state-keys.ts";
+import { isUndefinedPayload } from "../../model/values/payload-codec.ts";
 import { InvariantError, invariant } from "../../util/base/assert.ts";
 import type { MachineRun } from "../base/active-runs.ts";
 import { type BatchChanges, NO_VALUE } from "../base/batch-changes.ts";
@@ -46,6 +47,10 @@ export function endRun(
 ): void {
   const event = recordEvent(run, entry, changes);
   run.pauseSeq = null;
+  // A taken id remembers this, and the history may be in the archive by the time it is deleted.
+  const { command } = entry;
+  if (run.is("hasChosenId") && command.type === "RunComplete" && isUndefinedPayload(command.value))
+    run.setFlag("returnedNothing");
   leaveChildren(run, status, changes);
   if (run.is("hasFailureHandler")) enqueueFailureHandler(run, { ...entry, status }, changes);
   if (run.is("hasNextStart")) changes.removeReadable(nextStartKey(run));

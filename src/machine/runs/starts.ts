@@ -214,6 +214,7 @@ export function startRun(
   const { runNumber } = name;
   const { runsKept, chainFrom, chainStartedAt } = head;
   const { inputDigest = head.inputDigest } = entry.command;
+  if (inputDigest !== undefined) run.setFlag("hasChosenId");
   if (head.deleted) unindexTaken({ workflowId, runNumber: head.runNumber }, head.deleted, changes);
   changes.knownIds.add(workflowId);
   putFences(entry.command, changes);

@@ -190,6 +190,8 @@ export interface WorkflowHead {
 export interface DeletedRun
   extends Pick<RunRecord, "workflowName" | "workflowVersion" | "status" | "retentionMs"> {
   readonly closedAt: number;
+  /** It has completed with `undefined`, so its result is not lost. @defaultValue false */
+  readonly returnedNothing?: true | undefined;
 }
 
 /** The state machine's clock and counters. */
@@ -409,7 +411,7 @@ export function encodeHead(head: WorkflowHead): Uint8Array {
     chainStartedAt: chainStartedAt ?? null,
     isNewestDeleted: head.isNewestDeleted ?? null,
     inputDigest: head.inputDigest ?? null,
-    deleted: deleted ? { ...deleted, status: RUN_STATUSES.indexOf(deleted.status) } : null,
+    deleted: deleted ? deletedToWire(deleted) : null,
   }).finish(UNTIL_SAVED);
 }
 
@@ -430,6 +432,11 @@ export function decodeHead(encoded: Uint8Array): WorkflowHead {
   };
 }
 
+function deletedToWire(run: DeletedRun): raftwork.DeletedRun.$Properties {
+  const status = RUN_STATUSES.indexOf(run.status);
+  return { ...run, status, returnedNothing: run.returnedNothing ?? null };
+}
+
 function deletedFromWire(wire: raftwork.DeletedRun.$Properties): DeletedRun {
   return {
     workflowName: text(wire.workflowName, "DeletedRun.workflowName"),
@@ -437,6 +444,7 @@ function deletedFromWire(wire: raftwork.DeletedRun.$Properties): DeletedRun {
     status: choice(RUN_STATUSES, wire.status, "DeletedRun.status"),
     closedAt: uint64(wire.closedAt, "DeletedRun.closedAt"),
     retentionMs: someUint64(wire.retentionMs, "DeletedRun.retentionMs"),
+    ...(wire.returnedNothing ? { returnedNothing: true } : null),
   };
 }
 
@@ -696,6 +704,10 @@ export const RUN_FLAGS = {
    * `nextStart/` while it is active.
    */
   hasNextStart: 65_536,
+  /** The head of its workflow id has a digest. */
+  hasChosenId: 131_072,
+  /** It has completed with the result `undefined`. Only with `hasChosenId`, which needs level 9. */
+  returnedNothing: 262_144,
 } as const;
 
 /** The name of a flag. */

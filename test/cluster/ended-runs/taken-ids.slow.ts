@@ -105,6 +105,14 @@ describe.each([{ nodes: ["n1"] }, { nodes: ["n1", "n2", "n3"] }])("$nodes", ({ n
     expect(await shop.pay(25)).toBe(25);
   });
 
+  test("the repeat of a run that has returned nothing completes as the first call did", async () => {
+    await using shop = await open(nodes);
+    await shop.pay(undefined);
+    await shop.crowdOut();
+    expect(await shop.pay(undefined)).toBeUndefined();
+    expect(shop.charges).toHaveLength(1);
+  });
+
   test("a policy that allows another run gets the next number, and so does a fork", async () => {
     await using shop = await open(nodes);
     await errorOf(shop.pay(-1));

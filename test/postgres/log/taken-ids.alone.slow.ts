@@ -38,6 +38,7 @@ test.each([false, true])("a deleted run keeps its id taken, with archive: %s", a
   {
     await using first = await open({ log: log() });
     await first.runWorkflow(pay, 10, id);
+    await first.runWorkflow(pay, undefined, { workflowId: "void" });
     await expect.poll(() => first.countRuns(), EVENTUALLY).toBe(0);
   }
   await using runtime = await open({ log: log() });
@@ -47,6 +48,7 @@ test.each([false, true])("a deleted run keeps its id taken, with archive: %s", a
   await using client = connect({ urls: [served.url] });
   expect(await errorOf(client.runWorkflow(pay, 10, id))).toMatchObject(DELETED);
   expect((await client.startWorkflow(pay, 10, id)).runNumber).toBe(1);
+  expect(await client.getRun("void").waitForCompletion()).toBeUndefined();
   expect((await fetch(`${served.url}api/v1/runs/order-7/result`)).status).toBe(410);
 
   await runtime.backup(file);

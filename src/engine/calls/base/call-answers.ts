@@ -6,7 +6,6 @@ import {
   InvalidArgumentError,
   PromiseNotFoundError,
   PromiseSettledError,
-  ResultDeletedError,
   RunEndedError,
   ValidationError,
   WorkflowAlreadyStartedError,
@@ -105,15 +104,6 @@ export function foundRun(machine: Machine, target: RunTarget): RunView {
   if (run === undefined) throw new WorkflowNotFoundError(target);
   if (isTargetWorkflow(run, target)) return run;
   throw notTarget(target, run);
-}
-
-/** Builds the error for a caller that waits for a run which is not stored. */
-export function missingResult(machine: Machine, target: RunTarget): Error {
-  const deleted = machine.deletedRun(target);
-  if (deleted === undefined) return new WorkflowNotFoundError(target);
-  return isTargetWorkflow(deleted, target)
-    ? new ResultDeletedError(deleted)
-    : notTarget(target, deleted);
 }
 
 /**

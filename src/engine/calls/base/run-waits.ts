@@ -14,17 +14,22 @@ import type {
   RunTarget,
   WaitBounds,
 } from "../../../api/clients/service.ts";
-import { WaitTimeoutError } from "../../../errors/index.ts";
+import {
+  ResultDeletedError,
+  WaitTimeoutError,
+  WorkflowNotFoundError,
+} from "../../../errors/index.ts";
 import type { ActiveRun, RunEndedEffect } from "../../../machine/base/effects.ts";
 import type { RunEvent } from "../../../model/runs/history-event.ts";
 import type { RunName } from "../../../model/state/state-keys.ts";
+import { encodePayload } from "../../../model/values/payload-codec.ts";
 import { ChurnMap } from "../../../util/collections/churn-map.ts";
 import type { EngineListener } from "../../cache/engine-options.ts";
 import { endingOf } from "../../execution/context/run-ending.ts";
 import type { CallContext } from "../call-context.ts";
 import { FETCH_MS_MIN } from "../reads/history-reader.ts";
 import type { BoundedCall } from "./bounded-call.ts";
-import { foundRun, isTargetWorkflow, missingResult, notTarget } from "./call-answers.ts";
+import { foundRun, isTargetWorkflow, notTarget } from "./call-answers.ts";
 
 /** A call that waits for the end of a run. */
 interface EndWait {
@@ -67,7 +72,7 @@ export class RunWaits {
         // that a run does not exist.
         this.#context.whenCaughtUp(call, () => {
           wait = this.#awaitEnd(target, call);
-          if (wait === null) call.reject(this.#missing(target));
+          if (wait === null) this.#answerMissing(target, call);
         });
       }
       return {
@@ -186,7 +191,7 @@ export class RunWaits {
       const { machine } = this.#context.parts.applyLoop;
       const found = wait.follow ? machine.targetRun({ ...wait.run, follow: true }) : undefined;
       if (found !== undefined && found.runNumber > run.runNumber) this.#awaitAgain(wait);
-      else wait.call.reject(this.#missing({ ...wait.run, follow: wait.follow }));
+      else this.#answerMissing({ ...wait.run, follow: wait.follow }, wait.call);
     }
   }
 
@@ -253,12 +258,21 @@ export class RunWaits {
       wait.run = { workflowId: found.workflowId, runNumber: found.runNumber };
     }
     if (found === undefined || !this.#await(wait)) {
-      wait.call.reject(this.#missing({ ...wait.run, follow: wait.follow }));
+      this.#answerMissing({ ...wait.run, follow: wait.follow }, wait.call);
     }
   }
 
-  #missing(target: RunTarget): Error {
-    return missingResult(this.#context.parts.applyLoop.machine, target);
+  /** Answers a wait for a run that is not stored, with what its id still knows of it. */
+  #answerMissing(target: RunTarget, call: BoundedCall<RunEnding>): void {
+    const deleted = this.#context.parts.applyLoop.machine.deletedRun(target);
+    if (deleted === undefined) call.reject(new WorkflowNotFoundError(target));
+    else if (!isTargetWorkflow(deleted, target)) call.reject(notTarget(target, deleted));
+    else if (deleted.returnedNothing !== true) call.reject(new ResultDeletedError(deleted));
+    else {
+      const { runNumber, status } = deleted;
+      const payload = encodePayload(undefined, { field: "result", limitBytes: Infinity });
+      call.resolve({ runNumber, status, outcome: { type: "value", payload }, reason: null });
+    }
   }
 
   #wakeFollowers(run: RunName): void {

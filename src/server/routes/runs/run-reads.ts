@@ -1,7 +1,6 @@
 /** Routes that read runs: list, description, history, result. */
 import * as v from "valibot";
 import type { RunTarget } from "../../../api/clients/service.ts";
-import { missingResult } from "../../../engine/calls/base/call-answers.ts";
 import {
   InvalidArgumentError,
   WaitTimeoutError,
@@ -251,7 +250,9 @@ async function readResult(node: ServedNode, call: RunCall): Promise<ResultAnswer
   const target = targetOf(call);
   const { workflowId, runNumber, status } = await node.find(target).catch((error: unknown) => {
     const { machine } = node.core.group.callContext.parts.applyLoop;
-    throw error instanceof WorkflowNotFoundError ? missingResult(machine, target) : error;
+    const deleted = error instanceof WorkflowNotFoundError && machine.deletedRun(target);
+    if (!deleted) throw error;
+    return deleted;
   });
   const known = { workflowId, runNumber, areValuesHidden: view.areHidden };
   const exact = (failure: Failure): Pick<ResultAnswer, "failure"> =>
