@@ -67,7 +67,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
       if (
         facts.reportsCut(facts.run(effect.by.run)) ||
         facts.excuses("a fork was blocked before its clean-up", facts.isBlocked(run)) ||
-        facts.excuses("the outcome of a step is unknown", facts.isInDoubt(effect)) ||
+        facts.excuses("the outcome of a step is unknown", facts.reportsDoubt(effect)) ||
         facts.excuses("the user chose to repeat", facts.isDropped(effect, run)) ||
         facts.excuses(
           "a fork warned that it had not reached the step",
@@ -561,6 +561,18 @@ class Facts {
           key === by.operation && hasFailed && /StepInterrupted/.test(JSON.stringify(value)),
       );
     return hasCause && (isWarned || isInterrupted);
+  }
+
+  /**
+   * The step is in doubt, and its run or a fork of that lists it and needs attention. A step of an
+   * `addCompensation` is not listed, although a lost attempt may arrive after that has run.
+   */
+  reportsDoubt(effect: Effect): boolean {
+    if (effect.by.site.work.undo !== "compensate") return this.isInDoubt(effect);
+    const runs = this.forksOf(this.run(effect.by.run)).flatMap((run) => this.#partsOf(run));
+    const lists = ({ needsLook, leftParked }: EndedRun): boolean =>
+      needsLook !== null && leftParked?.includes(effect.by.operation) === true;
+    return this.isInDoubt(effect) && runs.some(lists);
   }
 
   /**
