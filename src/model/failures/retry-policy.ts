@@ -2,7 +2,6 @@
  * Retry policies: how often and when a failed step is retried. The decision is made once and
  * recorded as a command; it is never recomputed.
  */
-import { types } from "node:util";
 import {
   InvalidArgumentError,
   RaftworkError,
@@ -373,9 +372,11 @@ function checkHook(
   field: string,
 ): ResolvedRetryPolicy["shouldRetry"] {
   if (value === undefined) return null;
-  if (types.isAsyncFunction(value)) throw asyncRefusal(field, "an async function");
-  if (typeof value === "function") return value;
-  throw new InvalidArgumentError({ field, expected: "a function", found: typeof value });
+  if (typeof value !== "function")
+    throw new InvalidArgumentError({ field, expected: "a function", found: typeof value });
+  if (Reflect.get(value, Symbol.toStringTag) === "AsyncFunction")
+    throw asyncRefusal(field, "an async function");
+  return value;
 }
 
 /** A promise is truthy, so every error would be retried, whatever the promise resolves with. */

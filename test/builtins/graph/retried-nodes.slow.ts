@@ -11,7 +11,7 @@ import { TestRuntime } from "raftwork/testing";
 import { beforeEach, describe, expect, test } from "vitest";
 import { silentLogger } from "../../../src/util/base/logger.ts";
 
-const retry = { maximumAttempts: 1 };
+const retry = { maximumAttempts: 1, whenUnstorable: "fail" } as const;
 const never = (): Promise<never> => new Promise(() => {});
 const down = (): Promise<never> => Promise.reject(new Error("down"));
 

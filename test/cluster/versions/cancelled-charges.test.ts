@@ -1,5 +1,5 @@
-// Goal: a run of replay rules 6 does not wait for a cancelled step with `cancellation: "try"`, even
-// if that has a compensation, because its history may continue without the step's outcome.
+// Goal: a run of replay rules 6 keeps its meaning when a step with a compensation is cancelled. It
+// aborts the step, and with `cancellation: "try"` does not wait for it.
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/workflows/definition.ts";
 import { NodeCluster } from "../../support/nodes/cluster.ts";
@@ -31,3 +31,22 @@ test.each([
     await cluster.close();
   },
 );
+
+test("under rules 6, a cancellation aborts a charge, and the run needs attention", async () => {
+  const charge = ({ abortSignal }) =>
+    new Promise((_, reject) =>
+      abortSignal.addEventListener("abort", () => reject(new Error("no"))),
+    );
+  const pay = defineWorkflow({ name: "pay", version: 1 }, async (ctx) =>
+    ctx.saga("pay", (saga) => saga.step("charge", charge, { compensate: () => {} })),
+  );
+  const options = { nodes: ["n1"], seed: 1, workflows: [pay], commandLevels: withRules(6) };
+  const cluster = await NodeCluster.open(options);
+  const run = await cluster.wait(cluster.node("n1").startWorkflow(pay));
+  await cluster.advance(1000);
+  await cluster.wait(run.cancel());
+  await cluster.advance(1000);
+  const described = await cluster.wait(run.describe());
+  expect(described).toMatchObject({ status: "cancelled", needsLook: "parked" });
+  await cluster.close();
+});

@@ -63,10 +63,12 @@ export function withoutValue(options: StepOptions, fix: string): StepOptions {
 
 /**
  * Returns the work of a step that has a compensation. A cancellation must wait for such a step, or
- * its effect would stand unnoticed, so `cancellation: "try"` only aborts it.
+ * its effect would stand unnoticed, so `cancellation: "try"` only aborts it. Under earlier rules,
+ * `try` does not wait, and any other step is aborted too, as it is on the workers of that release.
  */
 export function undoable(work: StepWork, rules: ReplayRules): StepWork {
-  const isAborted = work.settings.cancellation === "try" && rules.waitsForUndoableSteps;
+  const tries = work.settings.cancellation === "try";
+  const isAborted = rules.waitsForUndoableSteps ? tries : !tries;
   const settings = isAborted ? { ...work.settings, cancellation: "abort" as const } : work.settings;
   return { ...work, settings, inSaga: "undoable" };
 }

@@ -44,7 +44,7 @@ class Provider {
   }
 
   readonly charge = async ({ idempotencyKey, abortSignal, attempt }: StepContext) => {
-    const answer = this.#answers[attempt - 1] ?? (this.#answers.at(-1) as Answer);
+    const answer = this.#answers[Math.min(attempt, this.#answers.length) - 1];
     const [afterMs, error] = typeof answer === "number" ? [answer] : answer;
     if (error === undefined) this.charges.add(idempotencyKey);
     await new Promise<void>((resolve, reject) => {
@@ -89,7 +89,7 @@ describe.each(PLACES)("on $where", ({ mode, runOn }) => {
   async function ended(
     provider: Provider,
     body: (ctx: Context) => Promise<unknown>,
-    { cancels = false, stepDefaults = {} as StepOptions } = {},
+    { cancels = false, stepDefaults }: { cancels?: boolean; stepDefaults?: StepOptions } = {},
   ) {
     const workflow = defineWorkflow({ name: "w", version: 1, stepDefaults }, async (ctx) =>
       body(ctx),
