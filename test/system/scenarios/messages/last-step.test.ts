@@ -12,7 +12,7 @@ import { describeModes, MODES, openIn } from "../support/modes.ts";
 
 /** Each returns the items of one run, a minute after the last of them. */
 const COLLECTORS = {
-  async loop(ctx, max = Infinity) {
+  loop: async (ctx, max = Infinity) => {
     const items = [];
     while (items.length < max) {
       const item = await ctx.waitForSignal("add", { timeout: "1m" });
@@ -21,7 +21,7 @@ const COLLECTORS = {
     }
     return items;
   },
-  async handler(ctx) {
+  handler: async (ctx) => {
     const items = [];
     ctx.onSignal("add", (_, item) => void items.push(item));
     await ctx.sleep("1m");
