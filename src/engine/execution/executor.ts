@@ -526,8 +526,8 @@ export class RunExecutor implements TurnTaker, ContextHost {
   }
 
   /**
-   * Blocks the run once this turn has drained, before the leader acts on it. The calls of a blocked
-   * run throw, so a loop that catches every error would otherwise never end.
+   * Blocks the run once this turn has drained, before the leader acts on it. The rest of the turn
+   * then runs as it would without the mistake.
    */
   blockAfterTurn(error: Error): void {
     this.#mistake ??= error;
