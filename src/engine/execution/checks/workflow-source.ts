@@ -3,15 +3,15 @@
  * workflow function, and each function that has called the context. A file name cannot tell that,
  * because a bundler puts the application and its packages into one file.
  *
- * Positions are those of the text that the engine runs, without source maps. Caveat: Bun does not
- * say where a function starts, so nothing is certain there.
+ * Positions are those of the text that the engine runs, without source maps. Caveat: Bun and Deno
+ * do not say where a function starts, so nothing is certain there.
  */
 
 import { CALLER_AT } from "./call-site.ts";
 
 type Callee = (...args: never[]) => unknown;
 
-/** A frame of a stack. Only V8 has the two optional methods. */
+/** A frame of a stack. Only Node.js has the two optional methods. */
 export type Frame = Pick<
   NodeJS.CallSite,
   "getScriptNameOrSourceURL" | "getLineNumber" | "getColumnNumber" | "getMethodName"
