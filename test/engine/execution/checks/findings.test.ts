@@ -239,7 +239,7 @@ describe("in production, among nodes that watch different turns", () => {
 
 test("a replay before the deployment finds a call that would block the run", async () => {
   await using runtime = await TestRuntime.open({ workflows: [REPAIRED] });
-  const history = await (await start(runtime)).history();
+  const history = (await start(runtime)).history();
   await expect(replayHistory(DRAWING, history)).rejects.toMatchObject({
     code: "ERR_NON_DETERMINISTIC_CALL",
     location: expect.stringMatching(HERE),
