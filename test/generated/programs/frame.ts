@@ -34,6 +34,8 @@ export interface Frame {
     readonly failedIn: Branches[];
     hasMarker: boolean;
     hasContinued: boolean;
+    /** True while a poll waits for votes. Waits of a second one beside it would block the run. */
+    isPolling: boolean;
     /** How many bodies, of the function and its handlers, have neither returned nor thrown. */
     running: number;
     readonly pending: Set<string>;

@@ -177,7 +177,9 @@ export class Interpreter {
         frame.seen.hasContinued = true;
         return ctx.continueAsNew(carried);
       }
-      if (flatten(root).some(({ type }) => type === "poll")) await this.#takeVotes(frame);
+      // A poll that an error has left behind may still wait, so these waits need their own scope.
+      if (flatten(root).some(({ type }) => type === "poll"))
+        await ctx.scope("votes", (own) => this.#takeVotes({ ...frame, ctx: own }));
       // The notes that no `listen` has taken are still buffered.
       this.#listen(frame);
       return account.read("the function");
@@ -233,6 +235,7 @@ export class Interpreter {
         isCancelled: () => ctx.abortSignal.aborted,
         failedIn: [],
         hasMarker: false,
+        isPolling: false,
         hasContinued: false,
         running: 0,
         pending: new Set(),
@@ -484,15 +487,22 @@ export class Interpreter {
   }
 
   async #poll(block: BlockOf<"poll">, frame: Frame): Promise<void> {
-    const { ctx, inbox } = frame;
-    const waits = inbox === null ? [] : VOTES.map((vote) => ctx.waitForSignal(vote));
+    const { ctx, inbox, seen } = frame;
+    // A wait inside the loser of a race would take votes that are meant for a later one.
+    const isInRace = frame.combinators.some(({ type }) => type === "race");
+    const takesVotes = inbox !== null && !seen.isPolling && !isInRace;
+    const waits = takesVotes ? VOTES.map((vote) => ctx.waitForSignal(vote)) : [];
+    seen.isPolling ||= takesVotes;
     // The engine sees the end of this race itself, if it gets the promise of the scope.
     const combinators = [...frame.combinators, { type: "race", isSettled: false }];
     const id = await this.#callScope(block, frame, (name, inner) => {
       const rival = ctx.scope(name, (scoped) =>
         this.#sequence(block.body, { ...inner, ctx: scoped, combinators }),
       );
-      return Promise.race([...waits, rival]);
+      const race = Promise.race([...waits, rival]);
+      const ended = (): void => void (seen.isPolling &&= !takesVotes);
+      race.then(ended, ended);
+      return race;
     });
     if (id !== undefined) this.#received(frame, id as number);
   }

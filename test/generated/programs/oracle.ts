@@ -286,7 +286,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
       // arrive after it.
       const sentAt = last.history.findIndex(({ type, value }) => type === "Signal" && value === id);
       const timedOutAt = last.history.findLastIndex(
-        ({ type, key }) => type === "TimerFired" && key?.startsWith(`signal:${name}#`),
+        ({ type, key }) => type === "TimerFired" && key?.startsWith(`votes#0/signal:${name}#`),
       );
       const isLate =
         last.forkedFrom !== null &&

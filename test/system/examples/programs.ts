@@ -78,7 +78,7 @@ function below(before: string, line: number, code: string): string {
  */
 const EXAMPLE_DECLARATIONS = [
   'import { defineGraph, defineQueue, defineWorkflow, query, signal, update } from "raftwork"; ',
-  'import { matchesError, NonRetryableError, RetryAfter, sharedRuntime, unguarded } from "raftwork"; ',
+  'import { lastWins, matchesError, NonRetryableError, RetryAfter, sharedRuntime, unguarded } from "raftwork"; ',
   'import { type Interceptor, registerType, WorkflowRuntime } from "raftwork"; ',
   'import { approvalResponse, closeToolCalls, durable, getChat, uiResponse } from "raftwork/ai"; ',
   'import { connect } from "raftwork/client"; ',

@@ -48,19 +48,18 @@ const printed = (): string[] => [...new Set(output)].map((line) => line.replace(
 describe("batches", () => {
   const written = (): string[][] => printed().map((line) => line.split(/[ ,]/).slice(1));
 
-  test("a program that collects, writes and returns is warned, and led to the recipe", async () => {
+  test("a program that collects, writes and returns needs attention for the event that it leaves", async () => {
     const obvious = defineWorkflow({ name: "obvious", version: 1 }, async (ctx) => {
       const batch = [await ctx.waitForSignal("event")];
       await ctx.step("write", () => batch.length);
     });
-    const lines: LogLine[] = [];
-    const logger = recordingLogger(lines);
-    await using runtime = await TestRuntime.open({ workflows: [obvious], logger });
+    await using runtime = await TestRuntime.open({ workflows: [obvious] });
     const options = { workflowId: "w", signal: { name: "event" } };
     await Promise.all([1, 2].map(() => runtime.runWorkflow(obvious, undefined, options)));
-    expect(lines.filter(({ level }) => level === "warn").map(({ message }) => message)).toEqual([
-      expect.stringContaining("docs/guide/recipes.md#events-in-batches"),
-    ]);
+    expect(await runtime.getRun("w").describe()).toMatchObject({
+      needsLook: "unhandledMessages",
+      unhandledMessages: [{ name: "event" }],
+    });
   });
 
   test("each event is in one batch, in order, across crashes, continuations and repeats", async () => {
