@@ -8,6 +8,7 @@
  * report the format version instead of corruption.
  */
 import { StorageCorruptedError } from "../../../errors/index.ts";
+import { decodeHead, decodeRequestRecord } from "../../../model/runs/run-record.ts";
 import type { Entry } from "../../raft/log/types.ts";
 import { CHECKSUM_BYTES, ENCRYPTED_MASK, seal, unseal } from "../base/checksum.ts";
 import { GROUPS_RANGE } from "../base/keys.ts";
@@ -21,6 +22,11 @@ import { Cipher, keyNameOf } from "./cipher.ts";
  * than anything else that is done with a small row.
  */
 const BOOKKEEPING = /^g\/\w+\/state\/\w+\/(?:head|run|request)\//;
+/**
+ * Those that may have the digest of an input. They are encrypted if they do, because a short input,
+ * such as a PIN, could be guessed from it.
+ */
+const DIGESTED = /^g\/\w+\/state\/\w+\/(head|request)\//;
 
 /** The cipher of one thread for one data directory. */
 export class DataCipher extends Cipher implements RowCipher, EntryCipher {
@@ -35,20 +41,19 @@ export class DataCipher extends Cipher implements RowCipher, EntryCipher {
   }
 
   readonly sealRow = (key: string, value: Uint8Array): Uint8Array =>
-    needsEncryption(key, value.length)
+    needsEncryption(key, value.length) || hasDigest(key, value)
       ? seal(key, this.encrypt(key, value), ENCRYPTED_MASK)
       : seal(key, value);
 
   openRow(key: string, stored: Uint8Array): Uint8Array | undefined {
-    const message = needsEncryption(key, stored.length - CHECKSUM_BYTES)
-      ? unseal(key, stored, ENCRYPTED_MASK)
-      : null;
-    if (message === null) return unseal(key, stored);
+    const isRequired = needsEncryption(key, stored.length - CHECKSUM_BYTES);
+    if (!isRequired && !DIGESTED.test(key)) return unseal(key, stored);
+    const message = unseal(key, stored, ENCRYPTED_MASK);
     if (message !== undefined) {
       return this.decrypt(key, message) ?? this.#refuse(`row ${JSON.stringify(key)}`, true);
     }
     const value = unseal(key, stored);
-    if (value === undefined || this.acceptsPlaintext) return value;
+    if (value === undefined || !isRequired || this.acceptsPlaintext) return value;
     return this.#refuse(`row ${JSON.stringify(key)}`, false);
   }
 
@@ -57,9 +62,11 @@ export class DataCipher extends Cipher implements RowCipher, EntryCipher {
    * key than the current one.
    */
   isOutdated(key: string, stored: Uint8Array): boolean {
-    if (!needsEncryption(key, stored.length - CHECKSUM_BYTES)) return false;
+    const isRequired = needsEncryption(key, stored.length - CHECKSUM_BYTES);
+    if (!isRequired && !DIGESTED.test(key)) return false;
     const message = unseal(key, stored, ENCRYPTED_MASK);
-    return message === undefined || keyNameOf(message) !== this.keys.current;
+    if (message !== undefined) return keyNameOf(message) !== this.keys.current;
+    return isRequired || hasDigest(key, unseal(key, stored) ?? new Uint8Array());
   }
 
   sealEntry(group: number, entry: Entry): Entry {
@@ -84,6 +91,17 @@ export class DataCipher extends Cipher implements RowCipher, EntryCipher {
 
 function needsEncryption(key: string, valueBytes: number): boolean {
   return valueBytes > 0 && key.startsWith(GROUPS_RANGE.gte) && !BOOKKEEPING.test(key);
+}
+
+function hasDigest(key: string, value: Uint8Array): boolean {
+  const family = DIGESTED.exec(key)?.[1];
+  if (family === undefined) return false;
+  try {
+    return (family === "head" ? decodeHead : decodeRequestRecord)(value).inputDigest !== undefined;
+  } catch {
+    // The reader of the row reports that it is malformed.
+    return false;
+  }
 }
 
 /** No row key starts like this. */

@@ -5,6 +5,7 @@
  */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { encodeHead, encodeRequestRecord } from "../../../../src/model/runs/run-record.ts";
 import { ENCRYPTED_MASK, seal, unseal } from "../../../../src/replication/storage/base/checksum.ts";
 import { statePrefix } from "../../../../src/replication/storage/base/keys.ts";
 import type { Keys } from "../../../../src/replication/storage/encryption/cipher.ts";
@@ -181,7 +182,8 @@ test("the rows that are not encrypted have no field for a user's value", () => {
   };
   expect(["WorkflowHead", "RunRecord", "ForkedRun", "RequestRecord"].map(otherThanNumbers)).toEqual(
     [
-      [],
+      // A row with a digest is encrypted. A deleted run has only a name, a status and times.
+      ["input_digest", "deleted"],
       // A stub exists only on PostgreSQL, which refuses encryption, and no backup has one.
       [
         "run_id",
@@ -194,9 +196,30 @@ test("the rows that are not encrypted have no field for a user's value", () => {
         "waiting_steps",
       ],
       ["workflow_id"],
-      ["workflow_id"],
+      ["workflow_id", "input_digest"],
     ],
   );
+});
+
+test("the digest of an input is encrypted, also in a row that was written without a key", () => {
+  const cipher = new DataCipher(keysOf("k"), "here");
+  cipher.acceptsPlaintext = false;
+  const inputDigest = bytesOf("a digest");
+  const request = { machineTime: 1, kind: "start", outcome: "started", status: null } as const;
+  const rows = {
+    "head/a": encodeHead({ runNumber: 1, runsKept: 1, inputDigest }),
+    "request/a": encodeRequestRecord({ ...request, runNumber: 1, inputDigest }),
+  };
+  for (const [name, row] of Object.entries(rows)) {
+    const [key, value] = [PREFIX + name, Uint8Array.from(row)];
+    const stored = cipher.sealRow(key, value);
+    expect(Buffer.from(stored).includes("a digest")).toBe(false);
+    expect(cipher.openRow(key, stored)).toEqual(value);
+    expect([stored, seal(key, value)].map((one) => cipher.isOutdated(key, one))).toEqual([
+      false,
+      true,
+    ]);
+  }
 });
 
 test("an entry is refused at another position of the log, and as plaintext", () => {
