@@ -8,6 +8,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { watchRejections } from "../../engine/execution/checks/rejection-watch.ts";
 import { ContextMisuseError } from "../../errors/index.ts";
+import { unguarded } from "../../util/system/async-context.ts";
 import { systemScheduler } from "../../util/system/scheduler.ts";
 import type {
   ContentPart,
@@ -175,7 +176,12 @@ interface Schema {
 }
 
 /** Returns the input after the schema's defaults and transforms; null if the schema rejects it. */
-export async function parseInput(inputSchema: unknown, input: unknown): Promise<Parsed> {
+export function parseInput(inputSchema: unknown, input: unknown): Promise<Parsed> {
+  // A default may come from a clock or be random, which approved-input.ts allows for.
+  return unguarded(() => parseWith(inputSchema, input));
+}
+
+async function parseWith(inputSchema: unknown, input: unknown): Promise<Parsed> {
   if (input === undefined) return null;
   const isLazy = typeof inputSchema === "function" && !("~standard" in inputSchema);
   const schema = (isLazy ? inputSchema() : inputSchema) as Schema | undefined;

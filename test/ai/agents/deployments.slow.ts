@@ -9,7 +9,6 @@ import { scriptedModel, TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { IS_FULL } from "../../support/suite.ts";
-import { expectWarning } from "../../support/warnings.ts";
 import { type Agent, chatWorkflow, openChat, recording, stream, support } from "../support/chat.ts";
 import { MODES, SDKS, type Sdk } from "../support/sdks.ts";
 
@@ -363,7 +362,6 @@ test("a run that a waiting schema blocks names the tool", async () => {
   const agent = having({ refund: { ...recording([]), inputSchema } }, {});
   await using runtime = await TestRuntime.open({ workflows: [chatWorkflow(sdk, agent, [])] });
   const parts = [{ type: "text", text: "refund" }];
-  expectWarning(/"chat" calls setTimeout/);
   const run = await runtime.startWorkflow("chat", [{ role: "user", parts }]);
   await expect(run.waitForCompletion()).rejects.toThrow(/not a context call.*schema.*"refund"/);
 });

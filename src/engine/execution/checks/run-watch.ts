@@ -8,6 +8,7 @@
  *   a package, for a random number                blocks               marks
  *   a package, for anything else                  warns                warns
  *   a logger, Node.js, Raftwork, the AI SDK       nothing              nothing
+ *   the schema of an agent's tool                 nothing              nothing
  *
  * Healthy programs make the calls that only mark: in a bundle, luxon's look at the clock is outside
  * of `node_modules`, and Sentry draws random ids. A marked run continues, and needs attention. A
@@ -67,6 +68,11 @@ const AI_SDK = /^(ai|@ai-sdk)\b/;
  * function. Monitoring agents hook into them, and a minifier keeps their names.
  */
 const LOG_METHOD = /^(log|trace|debug|info|warn|error|fatal)$/;
+/**
+ * The methods through which the AI SDK uses a tool's schema. That may fill a field from a clock or
+ * at random, which the agent allows for (ai/tools/approved-input.ts).
+ */
+const SCHEMA_METHOD = /^(validate|jsonSchema)$/;
 
 let ownFolder: string | undefined;
 /**
@@ -161,7 +167,9 @@ export class RunWatch {
       unguarded(() => {
         const frames = captureFrames(wrapper, FRAMES_MAX);
         this.#source.findFunction(frames);
-        if (frames.some((frame) => LOG_METHOD.test(frame.getMethodName() ?? ""))) return;
+        const isBelow = (method: RegExp): boolean =>
+          frames.some((frame) => method.test(frame.getMethodName() ?? ""));
+        if (isBelow(LOG_METHOD) || (hasAgents(this.#executor) && isBelow(SCHEMA_METHOD))) return;
         this.#seen.push({ path, frame: frames[0], site: captureCallSite(wrapper, FRAMES_MAX) });
       });
     };
