@@ -190,6 +190,14 @@ describe.each(PLACES)("on $where", ({ mode, runOn }) => {
     expect(end).toEqual({ ...CLEAN, status: "cancelled", aborts: 0 });
   });
 
+  test("a charge whose provider refuses every connection needs no attention", async () => {
+    const cause = Object.assign(new Error("connect failed"), { code: "ECONNREFUSED" });
+    const provider = new Provider([0, new TypeError("fetch failed", { cause })]);
+    const retry = { maximumAttempts: 2 };
+    const end = await ended(provider, (ctx) => order(provider, ctx, { retry }).catch(() => {}));
+    expect(end).toEqual({ ...CLEAN, status: "completed", aborts: 0 });
+  });
+
   test("a charge that outlasts the wait is aborted, reported and logged with its key", async () => {
     const provider = new Provider(NEVER);
     const end = await ended(provider, (ctx) => order(provider, ctx), { cancels: true });
