@@ -350,7 +350,7 @@ export class UnawaitedWorkError extends RaftworkError {
         `${location === null ? "" : ` (see ${location})`}: ` +
         "await every call, with await Promise.all(items.map(async …)) instead of forEach" +
         (child === null
-          ? ""
+          ? ". If the work may not be needed, as after a hit in a cache, make the call only once it is"
           : `. If the child is not to be awaited, give it parentClosePolicy: "abandon" to let it finish, or "cancel" to end it with this run${kept}`),
     );
   }
@@ -370,7 +370,7 @@ export class SecondWaitError extends RaftworkError {
       `Workflow ${JSON.stringify(found.workflowName)} waits for signal ${name}` +
         `${found.location === null ? "" : ` at ${found.location}`}, but an earlier wait is still open and would take it. ` +
         `If that one has lost a race, race ctx.waitForSignal(${name}).then(…) instead of an async function or a scope around it. ` +
-        "If both waits are meant, put each into a ctx.scope() of its own",
+        "If both waits are meant, put each into a ctx.scope() with a name of its own",
     );
   }
 }

@@ -160,9 +160,12 @@ function isSecondWait({ executor, scope }: ScopeOperations, name: string): boole
   if (!isAwaited(earlier.promise) || scope.cancelledBy !== null) return false;
   // Two calls of a handler may each wait on the function's context.
   if (earlier.scope === scope) return executor.signals.running < 2 || handlersAround(scope) > 0;
-  const own = new Set(scope.chain());
-  const hasLost = (one: Scope): boolean => one.result !== null && !hasListener(one.result);
-  return [...earlier.scope.chain()].some((one) => !own.has(one) && hasLost(one));
+  const [before, own] = [new Set(earlier.scope.chain()), new Set(scope.chain())];
+  const left = [...before.difference(own)].map(({ call }) => call);
+  if (left.some((call) => call?.result && !hasListener(call.result))) return true;
+  // A function of the user's may hide that race too. The same scope is then opened once more.
+  const [first, next] = [left.at(-1), [...own.difference(before)].at(-1)?.call];
+  return !!first && first.name === next?.name && next.turnSeq > earlier.turnSeq;
 }
 
 /**

@@ -95,8 +95,15 @@ export class Scope {
    * cancellation, even if its function returns.
    */
   hasLateResult = false;
-  /** The promise that `ctx.scope` has returned, which shows whether the scope has lost a race. */
-  result: Promise<unknown> | null = null;
+  /**
+   * The call of `ctx.scope` that has opened this scope, if one has. Its `result` shows whether the
+   * scope has lost a race, and is null until that call returns.
+   */
+  call: {
+    readonly name: string;
+    readonly turnSeq: number;
+    result: Promise<unknown> | null;
+  } | null = null;
   /**
    * The innermost `Item` around this scope, if any. A clean-up scope inherits none, because a
    * failure anywhere may have caused it.

@@ -74,6 +74,10 @@ const SECOND_WAITS: Record<string, Body> = {
   "a scope": async (ctx) => {
     for (;;) await Promise.race([ctx.scope("s", (own) => own.waitForSignal("a")), ctx.sleep("1m")]);
   },
+  "a scope in an async function": async (ctx) => {
+    const approval = () => wrapped(ctx.scope("s", (own) => own.waitForSignal("a")));
+    for (;;) await Promise.race([approval(), ctx.sleep("1m")]);
+  },
   "an inner race, in a loop that catches every error": async (ctx) => {
     for (;;) {
       try {
@@ -147,6 +151,19 @@ const CORRECT: Record<string, Body> = {
   },
   "a wait in each item of a map": (ctx) =>
     ctx.map("items", [1, 2], (own) => work(own).then(() => own.waitForSignal("a"))),
+  "a wait in each of two parallel scopes of one name": (ctx) =>
+    Promise.all(
+      [1, 2].map(() => ctx.scope("s", (own) => work(own).then(() => own.waitForSignal("a")))),
+    ),
+  "a loop over a scope with a timeout": async (ctx) => {
+    const approval = () => ctx.scope("s", (own) => own.waitForSignal("a"), { timeout: "1m" });
+    while (
+      await approval().then(
+        () => false,
+        () => true,
+      )
+    );
+  },
   "a loop over a race of the wait itself": async (ctx) => {
     while (!(await Promise.race([ctx.waitForSignal("a").then(() => true), ctx.sleep("1m")])));
   },
