@@ -101,7 +101,7 @@ describe.each(["node", "client"])("on a %s", (side) => {
     }));
     expect(outcomes(await caller.startWorkflows(slow, [...byId, ...byKey]))).toEqual([
       true,
-      false,
+      "ERR_WORKFLOW_INPUT_CONFLICT",
       true,
       false,
     ]);

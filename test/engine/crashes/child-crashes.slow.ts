@@ -9,7 +9,6 @@ import type { Command, Send } from "../../../src/model/commands/command.ts";
 import { decodeCommand } from "../../../src/model/commands/command.ts";
 import { FakeDisk } from "../../support/nodes/fake-log.ts";
 import { VirtualScheduler } from "../../support/virtual-scheduler.ts";
-import { expectWarning } from "../../support/warnings.ts";
 import { commandsOf, Harness, type HarnessOptions } from "../support/harness.ts";
 
 const child = defineWorkflow({ name: "child", version: 1 }, async (ctx, n: number) => {
@@ -26,7 +25,7 @@ const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx, n: num
 );
 
 const leaver = defineWorkflow({ name: "leaver", version: 1 }, async (ctx) => {
-  await ctx.startChild(child, 1, { workflowId: "ended" });
+  await ctx.startChild(child, 1, { workflowId: "ended", parentClosePolicy: "terminate" });
   await ctx.startChild(child, 2, { workflowId: "asked", parentClosePolicy: "cancel" });
   await ctx.startChild(child, 3, { workflowId: "left", parentClosePolicy: "abandon" });
 });
@@ -117,7 +116,6 @@ describe("the leader dies", () => {
   test("after the parent ended with open children: the next leader closes them", async () => {
     const story = new Story();
     const first = await story.open({ manual: true });
-    expectWarning(/ended without waiting for its child/);
     const starting = first.start(leaver, undefined, { workflowId: "p" });
     await until(first, "Deliver");
     await starting;
@@ -182,7 +180,7 @@ describe("a node that crashes after any entry", () => {
     await kept.cancel();
     const both = await Promise.all([ctx.runChild(child, 2), ctx.runChild(child, 3)]);
     await ctx.startChild(child, 4, { workflowId: "asked", parentClosePolicy: "cancel" });
-    await ctx.startChild(child, 5, { workflowId: "ended" });
+    await ctx.startChild(child, 5, { workflowId: "ended", parentClosePolicy: "terminate" });
     const failed = await ctx
       .startChild(child, 6, { workflowId: "ended" })
       .catch((error: { code?: string }) => error.code);
@@ -218,7 +216,6 @@ describe("a node that crashes after any entry", () => {
   }
 
   test("reaches the same result, and starts no child twice", async () => {
-    expectWarning(/ended without waiting for its child/);
     let point = 1;
     while ((await play(point)) > 0) point += 1;
     expect(point).toBeGreaterThan(15);

@@ -191,6 +191,9 @@ describe("delivery", () => {
               else if (join === "all") trace.push(`all ${(await Promise.all(running)).join()}`);
               else trace.push(`settled ${(await Promise.allSettled(running)).length}`);
             }
+            // A return right after a race that an empty branch has won would drop the others'
+            // steps.
+            await ctx.step("last", () => {});
             return { counter: counter.value, length: trace.length };
           });
           const node = await Harness.open({ workflows: [workflow], manual: true });

@@ -57,7 +57,7 @@ describe("batches", () => {
     const options = { workflowId: "w", signal: { name: "event" } };
     await Promise.all([1, 2].map(() => runtime.runWorkflow(obvious, undefined, options)));
     expect(await runtime.getRun("w").describe()).toMatchObject({
-      needsLook: "unhandledMessages",
+      needsLook: "messages",
       unhandledMessages: [{ name: "event" }],
     });
   });

@@ -38,6 +38,7 @@ class Boot {
   readonly called = new Set<string>();
   readonly ran: string[];
   #signals = 0;
+  #isWaiting = false;
 
   constructor(ran: string[]) {
     this.ran = ran;
@@ -50,6 +51,17 @@ class Boot {
       } catch (error) {
         if (!(error instanceof Error)) throw error;
       }
+    }
+  }
+
+  /** Only sleeps beside an open wait, because a second one would block the run. */
+  async #wait(ctx: Context, timeout: number): Promise<unknown> {
+    if (this.#isWaiting) return ctx.sleep(timeout);
+    this.#isWaiting = true;
+    try {
+      return await ctx.waitForSignal("x", { timeout });
+    } finally {
+      this.#isWaiting = false;
     }
   }
 
@@ -68,7 +80,7 @@ class Boot {
       case "sleep":
         return ctx.sleep(op.ms);
       case "wait":
-        return ctx.waitForSignal("x", { timeout: timeout ?? 3_600_000 });
+        return this.#wait(ctx, timeout ?? 3_600_000);
       case "condition":
         return ctx.condition(() => this.#signals > op.concurrency, { timeout: timeout ?? 500 });
       case "handler": {

@@ -111,7 +111,7 @@ describeModes(withArchive(MODES), (mode, test) => {
     await runtime.restart({ workflows: [selling(true, {}), mail] });
     await runtime.sleep("1s");
     expect(await (await runtime.getRun("sale").fork()).waitForCompletion()).toBe("ada sent 3");
-    expect(await statusesOf(runtime, "mail")).toEqual(["terminated", "terminated", "completed"]);
+    expect(await statusesOf(runtime, "mail")).toEqual(["cancelled", "cancelled", "completed"]);
   });
 
   test("fork: a child that the fork of its parent has restarted is not forked as well", async () => {
@@ -122,7 +122,7 @@ describeModes(withArchive(MODES), (mode, test) => {
     await (await runtime.getRun("sale").fork()).waitForCompletion();
     const refusal = await errorOf(runtime.getRun("mail", { runNumber: 1 }).fork());
     expect(refusal.message).toMatch(/run 2 of "sale" does its work again/);
-    expect(await statusesOf(runtime, "mail")).toEqual(["terminated", "completed"]);
+    expect(await statusesOf(runtime, "mail")).toEqual(["cancelled", "completed"]);
   });
 
   test("fork: restarts a child that was cancelled with its parent", async () => {
@@ -159,7 +159,8 @@ describeModes(withArchive(MODES), (mode, test) => {
     await runtime.sleep("1s");
     isMended = true;
     expect(await (await runtime.getRun("sale").fork()).waitForCompletion()).toBe("sold");
-    expect(await statusesOf(runtime, "mail")).toEqual(["terminated"]);
+    await runtime.sleep("2h");
+    expect(await statusesOf(runtime, "mail")).toEqual(["cancelled"]);
   });
 
   test("fork: a queued fork restarts its child when it is admitted", async () => {
@@ -173,8 +174,8 @@ describeModes(withArchive(MODES), (mode, test) => {
     await run.terminate();
     await runtime.getQueue("q").pause();
     const fork = await run.fork({ queued: true });
-    await runtime.sleep("1h");
-    expect(await statusesOf(runtime, "mail")).toEqual(["terminated"]);
+    await runtime.sleep("2h");
+    expect(await statusesOf(runtime, "mail")).toEqual(["cancelled"]);
     await runtime.getQueue("q").resume();
     await runtime.sleep("1m");
     await runtime.getRun("mail").signal("go", "late");

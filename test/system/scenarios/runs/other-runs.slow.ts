@@ -274,9 +274,9 @@ describeModes(MODES, (mode, test) => {
     const run = await runtime.startWorkflow(top);
     await runtime.sleep("1h");
     await run.terminate();
-    await runtime.sleep("1m");
-    expect(await statusOf(runtime, "middle")).toBe("terminated");
-    expect(await statusOf(runtime, "machine 7")).toBe("terminated");
+    await runtime.sleep("61m");
+    expect(await statusOf(runtime, "middle")).toBe("cancelled");
+    expect(await statusOf(runtime, "machine 7")).toBe("cancelled");
     const next = { workflowId: "machine 7", ifRunning: "fail", ifClosed: "startNew" } as const;
     const again = await runtime.startWorkflow(patient, undefined, next);
     expect(again.runNumber).toBe(2);

@@ -60,7 +60,10 @@ describeModes(CALL_MODES, (mode, test) => {
     const log: string[] = [];
     const order = orderWith(log);
     const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
-      await ctx.startChild(order, undefined, { workflowId: "child" });
+      await ctx.startChild(order, undefined, {
+        workflowId: "child",
+        parentClosePolicy: "terminate",
+      });
       await ctx.sleep("1h");
       throw new Error("no stock");
     });
@@ -140,7 +143,10 @@ describeModes(CALL_MODES, (mode, test) => {
         });
       });
       const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx, steps: number) => {
-        await ctx.startChild(order, undefined, { workflowId: `after-${steps}` });
+        await ctx.startChild(order, undefined, {
+          workflowId: `after-${steps}`,
+          parentClosePolicy: "terminate",
+        });
         for (let at = 0; at < steps; at += 1) await ctx.step("check", () => {});
         throw new Error("no stock");
       });
