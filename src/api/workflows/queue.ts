@@ -1,10 +1,10 @@
 /** Queues: cluster-wide concurrency and rate limits for runs and steps. */
 import { InvalidArgumentError } from "../../errors/index.ts";
 import { assertWellFormed } from "../../model/base/names.ts";
-import {
-  type QueueLimits,
-  type QueueOverrides,
-  type QueueRate,
+import type {
+  QueueLimits,
+  QueueOverrides,
+  QueueRate,
 } from "../../model/commands/queue-commands.ts";
 import { type Duration, parseDuration } from "../../util/text/duration.ts";
 import { describeValue, optionsObject } from "../options.ts";

@@ -18,7 +18,7 @@ const work = (ctx: Context) => ctx.step("work", () => {});
 const failing = (ctx: Context) =>
   ctx.step("fail", () => Promise.reject(new Error("no")), { retry: { maximumAttempts: 1 } });
 /** Hides a promise from the engine, as the user's own function does. */
-const wrapped = async <T>(promise: Promise<T>) => await promise;
+const wrapped = async <T>(promise: Promise<T>) => [await promise];
 const onStop = (ctx: Context) => new Promise<void>((end) => ctx.onSignal("a", () => end()));
 
 async function outcomeOf(body: Body, replay: "onEviction" | "always"): Promise<string> {
@@ -81,7 +81,10 @@ const SECOND_WAITS: Record<string, Body> = {
   "an inner race, in a loop that catches every error": async (ctx) => {
     for (;;) {
       try {
-        await Promise.race([Promise.race([ctx.waitForSignal("a")]), ctx.sleep("1m")]);
+        await Promise.race([
+          Promise.race([ctx.waitForSignal("a"), ctx.waitForSignal("b")]),
+          ctx.sleep("1m"),
+        ]);
       } catch {
         // Goes on.
       }

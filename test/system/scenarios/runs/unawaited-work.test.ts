@@ -53,7 +53,7 @@ type Program = Parameters<typeof start>[1];
 
 /** What `forEach(async …)` does, without the complaint of our own lint. */
 function forget(work: (name: string) => Promise<unknown>): void {
-  for (const name of STAFF) void (async () => await work(name))();
+  for (const name of STAFF) void (async () => [await work(name)])();
 }
 
 const FORGETFUL: Record<string, [wrong: Program, repaired: Program]> = {
