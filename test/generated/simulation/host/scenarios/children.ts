@@ -22,11 +22,11 @@ export async function childrenChangeParents(): Promise<void> {
   const run = await runtime.startWorkflow(shop, 1);
   await expectAfter("1h", "running");
   await run.terminate();
-  await expectAfter("1h", "terminated");
+  await expectAfter("1h", "cancelled");
   await run.fork();
   await expectAfter("1h", "running");
   await expectAfter("1d", "running");
-  await expectAfter("1d", "terminated");
+  await expectAfter("1d", "cancelled");
   await runtime.close();
 }
 
