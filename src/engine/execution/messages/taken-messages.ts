@@ -61,6 +61,10 @@ export interface Taken extends Message {
   readonly isAfterWork: boolean;
   /** True if it has ended a condition, so that code has evidently seen it. */
   hasWoken?: true;
+  /**
+   * True if its handler has waited for work on the function's context, and so has not only kept it.
+   */
+  hasAwaitedWork?: true;
   /** The scope of its handler's call; null if a wait has got it. */
   readonly scope: Scope | null;
   handler: "none" | "running" | "returned" | "cancelled";
@@ -142,6 +146,8 @@ export class TakenMessages {
   #wakers: { readonly names: Set<string>; isTimed: boolean } | null = null;
   /** Number of the pending calls with `isWork`. */
   #working = 0;
+  /** True if this turn has ended such a call. */
+  #hasEndedWork = false;
   /**
    * The signals with start that handlers have only kept during the function's newest call, and the
    * time of that call. If the function returns after it, no code has come back for them.
@@ -208,6 +214,7 @@ export class TakenMessages {
   turnStarted(): void {
     this.#cause = null;
     this.#justTaken.length = 0;
+    this.#hasEndedWork = false;
     if (this.#resting.length === 0) return;
     for (const message of this.#resting) {
       const { at, calls, isLate } = message;
@@ -240,6 +247,7 @@ export class TakenMessages {
   #isInBacklog(message: Taken): boolean {
     const { keepId, handler, isUpdate, at, name, isAfterWork } = message;
     if (keepId !== true || handler !== "returned" || isUpdate || at <= this.#restedAt) return false;
+    if (message.hasAwaitedWork) return false;
     const isWoken = this.#wakers?.names.has(name) === true && this.#isOfSeries(message);
     return isWoken || isAfterWork || this.#working > 0;
   }
@@ -326,6 +334,8 @@ export class TakenMessages {
     this.#handlers.delete(path);
     message.handler = end === "cancelled" ? end : "returned";
     if (end === "cancelled") return;
+    if (this.#hasEndedWork && message.turn < this.#executor.consumedThrough)
+      message.hasAwaitedWork = true;
     // The next exclusive handler may start in this turn, and is then the only cause of what
     // follows.
     if (this.#justTaken.length === 1 && message.seq > 1) this.#justTaken.length = 0;
@@ -411,6 +421,7 @@ export class TakenMessages {
     this.started(operation);
     this.#calls.delete(operation);
     if (call.isWork) this.#working -= 1;
+    this.#hasEndedWork ||= call.isWork;
     const { type } = operation.work;
     if (this.#handlers.size > 0 && (WORK_KINDS[type].isWaiting || type === "child"))
       this.#wokenAt = this.#clock;
