@@ -35,6 +35,8 @@ export const strictList = defineWorkflow(
 );
 /** No node has it at first. */
 export const late = defineWorkflow({ name: "late", version: 1 }, receive);
+/** Registered late too, for a start that replaces a run of `list`. */
+export const nextList = defineWorkflow({ name: "list", version: 2 }, receive);
 /** Cleans up after a cancel until it gets the signal "tidied". */
 const untidy = defineWorkflow({ name: "untidy", version: 1 }, async (ctx) => {
   try {
@@ -47,8 +49,9 @@ const brief = defineWorkflow({ name: "brief", version: 1, retention: "1s" }, asy
 
 /** The bodies of rows. A second delivery of any of them would show in a history. */
 export const BODIES = {
-  start: (input, workflow = "list") => ({
+  start: (input, workflow = "list", version?: number) => ({
     workflow,
+    version,
     input,
     ifRunning: "terminateExisting",
     ifClosed: "startNew",
@@ -157,11 +160,12 @@ export class InboxWorld {
     workflowId: string,
     kinds: (keyof typeof BODIES)[],
     workflow?: string,
+    version?: number,
   ): Promise<void> {
     for (const kind of kinds) {
       const payload = `row-${String((this.#rows += 1)).padStart(4, "0")}`;
       (this.#expected[workflowId] ??= []).push(payload);
-      await this.insert(workflowId, BODIES[kind](payload, workflow));
+      await this.insert(workflowId, BODIES[kind](payload, workflow, version));
     }
   }
 
