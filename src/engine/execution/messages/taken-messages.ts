@@ -259,8 +259,12 @@ export class TakenMessages {
     return this.#working > 0 && at > this.#calledAt;
   }
 
-  /** True if the run has got several messages of this name, or its start allows for more runs. */
-  #isOfSeries({ seq, name }: Taken): boolean {
+  /**
+   * True if the run has got several messages of this name, its start allows for more runs, or an
+   * earlier run has left this one to it.
+   */
+  #isOfSeries({ seq, name, isInherited }: Taken): boolean {
+    if (isInherited === true) return true;
     const { isStartedBySignal, startsAnew } = this.#executor.call;
     return (this.#counts.get(name) ?? 0) > 1 || (seq === 1 && isStartedBySignal && startsAnew);
   }
