@@ -1,7 +1,7 @@
 /**
  * Goal: programs that follow the docs of the previous release keep working. Method: its examples
  * are copied into a project that has the current built package installed, checked with its compiler
- * options, and run as processes.
+ * options, and run as processes. Two first get the edit that the changelog asks for.
  */
 import { execFile } from "node:child_process";
 import { cp, glob, mkdir, readdir, readFile, symlink, writeFile } from "node:fs/promises";
@@ -79,12 +79,26 @@ const EXAMPLES: readonly Example[] = [
   { name: "testing/warnings", prints: "version 2: the order is paid" },
 ];
 
+/** The steps of the changelog that these examples need. */
+const EDITS: readonly (readonly [name: string, from: RegExp, to: string])[] = [
+  ["testing/mistakes", /nonDeterministicCall: "error",/, ""],
+  [
+    "testing/warnings",
+    /startChild\(receipt\)/,
+    'startChild(receipt, undefined, { parentClosePolicy: "cancel" })',
+  ],
+];
+
 /** Folders that have no programs to run by themselves. */
 const NOT_PROGRAMS = /^(support|recipes|nest-workers|next-chat)\//;
 
 /** Makes `project` a user's project: the examples of a release, and the current package. */
 async function install(project: string, release: string): Promise<void> {
   await cp(join(release, "examples"), join(project, "examples"), { recursive: true });
+  for (const [name, from, to] of EDITS) {
+    const file = join(project, `examples/${name}.ts`);
+    await writeFile(file, (await readFile(file, "utf8")).replace(from, to));
+  }
   // The program keeps the OpenTelemetry of its release. The package must find that copy as its
   // peer, so it is copied and not linked.
   const installed = join(project, "node_modules/raftwork");
