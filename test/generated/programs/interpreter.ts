@@ -691,7 +691,9 @@ export class Interpreter {
   async #child(block: BlockOf<"child" | "graph">, frame: Frame): Promise<void> {
     const { ctx, path, sagas, notes } = frame;
     const workflowId = `${path}/${this.#nameOf(block)}`;
-    const { cancellation, parentClosePolicy } = block;
+    // A child that loses a race from inside an async function looks forgotten without a policy.
+    const isInRace = frame.combinators.some(({ type }) => type === "race");
+    const { cancellation, parentClosePolicy = isInRace ? "cancel" : undefined } = block;
     const child: ChildNotes = notes.children.get(workflowId) ?? {
       ...block,
       sagas,
