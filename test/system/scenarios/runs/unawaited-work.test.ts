@@ -145,6 +145,25 @@ describeModes(MODES, (mode, test) => {
     expect(world.paid.size).toBe(0);
   });
 
+  test("a cancel ends a parent whose child waits for a clean-up that hangs", async () => {
+    const tidy = defineWorkflow({ name: "tidy", version: 1 }, async (ctx) => {
+      await ctx
+        .sleep("1d")
+        .finally(() => ctx.scope("end", (own) => own.waitForSignal("never"), { shield: true }));
+    });
+    const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx): Promise<void> => {
+      await ctx.startChild(tidy, undefined, { workflowId: "reminder" });
+      await ctx.sleep("1s");
+      return ctx.continueAsNew();
+    });
+    await using runtime = await openIn(mode, [tidy, parent]);
+    const run = await runtime.startWorkflow(parent);
+    await runtime.sleep("20s");
+    await run.cancel();
+    await runtime.sleep("20s");
+    expect(await run.describe()).toMatchObject({ runNumber: 2, status: "cancelled" });
+  });
+
   test("the next run's child waits for the clean-up of the one that had its id", async () => {
     const tidy = defineWorkflow({ name: "tidy", version: 1 }, async (ctx) => {
       await ctx
