@@ -4,7 +4,8 @@
  *
  * The history has only the old schema's output. With a transform, that is no valid input, and
  * validating it again proves nothing. So a field is reported only on one of two proofs: the schema
- * describes it as a default of its output, or validating again adds it and changes nothing else.
+ * describes it as always present in its output, or validating again adds it and changes nothing
+ * else.
  */
 import { isSameValue } from "../api/values/same-value.ts";
 import type { StandardSchemaV1 } from "../api/values/standard-schema.ts";
@@ -52,7 +53,10 @@ async function missingIn(
   return [...new Set([...declared, ...(await addedByValidation(schema, stored, path))])];
 }
 
-/** Returns the fields that have a default in the JSON Schema of the output, and no value. */
+/**
+ * Returns the fields that the JSON Schema of the output requires, and that have no value. One with
+ * neither a default nor a type may be undefined, as the result of a transform may.
+ */
 function declaredDefaults(described: unknown, value: unknown, path: string): string[] {
   if (!isPlain(described)) return [];
   const { properties, required, items } = described;
@@ -62,7 +66,8 @@ function declaredDefaults(described: unknown, value: unknown, path: string): str
   return Object.entries(properties).flatMap(([key, field]) => {
     if (value[key] !== undefined) return declaredDefaults(field, value[key], `${path}.${key}`);
     const isRequired = Array.isArray(required) && required.includes(key);
-    return isRequired && isPlain(field) && "default" in field ? `${path}.${key}` : [];
+    const isDefined = isPlain(field) && ("default" in field || "type" in field);
+    return isRequired && isDefined ? `${path}.${key}` : [];
   });
 }
 

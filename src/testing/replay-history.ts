@@ -94,7 +94,7 @@ export async function replayHistory(
       found: `one of ${JSON.stringify(workflowName)} version ${workflowVersion}`,
     });
   }
-  const difference = `missing in the run ${JSON.stringify(workflowId)}, because the schema adds it only to new runs; ${DEFAULT_ADVICE}`;
+  const difference = `missing in the run ${JSON.stringify(workflowId)}, because only new runs get it from the schema; ${DEFAULT_ADVICE}`;
   const missing = (await missingDefaults(details, input)).map((path) => ({
     key: "input",
     path,

@@ -99,7 +99,7 @@ export async function* replayAll(
 function withMissing(verdict: Verdict, paths: readonly string[]): Verdict {
   if (paths.length === 0) return verdict;
   const fields = paths.map((path) => `input${path}`).join(", ");
-  const reason = `the run lacks ${fields}, which the schema adds only to new runs; ${DEFAULT_ADVICE}`;
+  const reason = `the run lacks ${fields}, which only new runs get from the schema; ${DEFAULT_ADVICE}`;
   if (verdict.outcome === "same") return { ...verdict, outcome: "diverges", reason };
   return { ...verdict, reason: `${verdict.reason}; ${reason}` };
 }

@@ -96,6 +96,7 @@ plainTest.each<[string, StandardSchemaV1, unknown, StandardSchemaV1, string]>([
     order.transform((one) => ({ ...one, fee: 1 })),
     ".fee",
   ],
+  ["that callers must send", order, { cents: 1 }, order.extend({ unit: z.string() }), ".unit"],
   ["for the whole input", order.optional(), undefined, order.default({ cents: 1 }), ""],
   [
     "of valibot",
@@ -104,7 +105,7 @@ plainTest.each<[string, StandardSchemaV1, unknown, StandardSchemaV1, string]>([
     v.object({ currency: v.optional(v.string(), "EUR") }),
     ".currency",
   ],
-])("a new default %s is found", async (_name, before, input, after, path) => {
+])("a new field %s is found", async (_name, before, input, after, path) => {
   await using runtime = await TestRuntime.open({ workflows: [orderWith(before)] });
   expect(await pathsOf(orderWith(after), await recorded(runtime, "order", input))).toEqual([path]);
 });
@@ -128,6 +129,15 @@ plainTest.each<[string, StandardSchemaV1, unknown]>([
     "a transform that throws for its own output",
     z.any().transform((text: string) => ({ parts: text.split(",") })),
     "a,b",
+  ],
+  [
+    "fields that may be undefined",
+    z.object({
+      any: z.unknown(),
+      either: z.union([z.string(), z.undefined()]),
+      made: z.string().transform(() => undefined),
+    }),
+    { any: undefined, either: undefined, made: "" },
   ],
   ["an asynchronous check", order.extend({ currency }).refine(async () => true), { cents: 1 }],
 ])("an unchanged schema with %s has no finding", async (_name, schema, input) => {
