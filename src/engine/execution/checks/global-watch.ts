@@ -1,6 +1,7 @@
 /**
  * Wraps the clocks, random numbers, timers and `fetch` of the process, so that CallGuard can report
- * their use in workflow functions. A wrapper passes arguments and results on unchanged.
+ * their use in workflow functions. A wrapper passes arguments and results on unchanged, unless the
+ * watcher withholds the call.
  *
  * Globals are wrapped only for the length of a turn, so that fake timers and monitoring tools,
  * which replace them too, find the originals. The functions of `node:crypto` stay wrapped, because
@@ -24,9 +25,10 @@ type Holder = Record<string, unknown>;
 
 /**
  * Receives the name of a called function, such as `Math.random`. A stack trace that is cut at
- * `wrapper` starts with the caller.
+ * `wrapper` starts with the caller. If it returns true, the function is not called, and the caller
+ * gets a promise that never settles.
  */
-export type CallWatcher = (path: string, wrapper: (...args: never[]) => unknown) => void;
+export type CallWatcher = (path: string, wrapper: (...args: never[]) => unknown) => boolean;
 
 /**
  * The state of the whole process. It is stored on `node:crypto`, which all copies of this package
@@ -154,10 +156,8 @@ function wrapDate(watch: Watch): () => void {
  * and `util.promisify` rely on.
  */
 function wrapperOf(watch: Watch, original: Fn, path: string): Fn {
-  const apply = (target: Fn, self: unknown, args: unknown[]): unknown => {
-    watch.watcher?.(path, apply);
-    return target.apply(self, args);
-  };
+  const apply = (target: Fn, self: unknown, args: unknown[]): unknown =>
+    watch.watcher?.(path, apply) === true ? new Promise(() => {}) : target.apply(self, args);
   const construct = (target: Fn, args: unknown[], newTarget: Fn): object => {
     if (args.length === 0) watch.watcher?.(path, construct);
     return Reflect.construct(target, args, newTarget === wrapper ? target : newTarget) as object;

@@ -91,6 +91,8 @@ export class RunWatch {
   readonly #source: WorkflowSource;
   #seen: SeenCall[] = [];
   #isMarked = false;
+  /** True once a `fetch` has not been sent, because it blocks the run at the end of this turn. */
+  #hasWithheld = false;
   /** True while no turn was skipped, and the owner has not been told that all is well. */
   #canClear = true;
 
@@ -137,7 +139,8 @@ export class RunWatch {
     if (workflowCode.getStore() === true) workflowCode.enterWith(false);
     const calls = this.#seen.splice(0);
     // The error of a foreign await says more than one about the timers of a database's driver.
-    if (this.#executor.awaitsForeign && this.#executor.call.rules.blocksNonDeterminism) return;
+    const { awaitsForeign, call } = this.#executor;
+    if (awaitsForeign && call.rules.blocksNonDeterminism && !this.#hasWithheld) return;
     for (const seen of calls) if (this.#judge(seen)) return;
   }
 
@@ -162,17 +165,29 @@ export class RunWatch {
     const counts = new Map<string, number>();
     return (path, wrapper) => {
       const count = counts.get(path) ?? 0;
-      if (workflowCode.getStore() !== true || count >= CALLS_MAX) return;
+      if (workflowCode.getStore() !== true) return false;
+      if (count >= CALLS_MAX && path !== "fetch") return false;
       counts.set(path, count + 1);
-      unguarded(() => {
-        const frames = captureFrames(wrapper, FRAMES_MAX);
-        this.#source.findFunction(frames);
-        const isBelow = (method: RegExp): boolean =>
-          frames.some((frame) => method.test(frame.getMethodName() ?? ""));
-        if (isBelow(LOG_METHOD) || (hasAgents(this.#executor) && isBelow(SCHEMA_METHOD))) return;
-        this.#seen.push({ path, frame: frames[0], site: captureCallSite(wrapper, FRAMES_MAX) });
-      });
+      return unguarded(() => this.#see(path, wrapper));
     };
+  }
+
+  /**
+   * Notes a call. Returns true for a `fetch` that is certain to block the run, which every replay
+   * would otherwise send again. That of a helper is sent, because other code may share its promise.
+   */
+  #see(path: string, wrapper: Callee): boolean {
+    const frames = captureFrames(wrapper, FRAMES_MAX);
+    this.#source.findFunction(frames);
+    const isBelow = (method: RegExp): boolean =>
+      frames.some((frame) => method.test(frame.getMethodName() ?? ""));
+    if (isBelow(LOG_METHOD) || (hasAgents(this.#executor) && isBelow(SCHEMA_METHOD))) return false;
+    const [frame] = frames;
+    this.#seen.push({ path, frame, site: captureCallSite(wrapper, FRAMES_MAX) });
+    const isWithheld =
+      path === "fetch" && this.#executor.call.rules.blocksNonDeterminism && this.#source.has(frame);
+    this.#hasWithheld ||= isWithheld;
+    return isWithheld;
   }
 
   /** Returns true if the call has blocked the run. */

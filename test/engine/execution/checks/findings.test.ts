@@ -6,7 +6,7 @@ import { randomUUID } from "node:crypto";
 import { defineWorkflow, unguarded, type WorkflowContext } from "raftwork";
 import { replayHistory, TestCluster, TestRuntime } from "raftwork/testing";
 import { v4 } from "uuid";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { useProductionChecks, useRules } from "../../../support/nodes/production.ts";
 import { type LogLine, recordingLogger } from "../../../support/recording-logger.ts";
 
@@ -110,6 +110,19 @@ describe.each([
       /^NonDurableAwaitError.* into ctx\.step\(\).* next call on the context is at .*findings\.test\.ts:\d+/,
     );
     expect([runtime.executions("charge"), caught]).toEqual([0, 0]);
+    await expectRepair(runtime);
+  });
+
+  test("a fetch that blocks the run is not sent, by any node or replay", async () => {
+    useProductionChecks();
+    using sent = vi.spyOn(globalThis, "fetch").mockResolvedValue(new Response());
+    const workflow = order(async (ctx) => charge(ctx, (await fetch("http://bank.test")).status));
+    await using runtime = await Kit.open({ workflows: [workflow] });
+    await start(runtime);
+    await runtime.restart();
+    await runtime.sleep("1s");
+    expect(sent).not.toHaveBeenCalled();
+    expect((await runtime.getRun("o").describe()).blockedBy).toMatch(/calls fetch\(\) at .*step/);
     await expectRepair(runtime);
   });
 

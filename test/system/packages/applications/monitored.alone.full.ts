@@ -55,6 +55,10 @@ const functions = {
     await ctx.step("charge", () => id);
   },
   query: async (ctx) => {
+    const { size } = await require("node:fs/promises").stat(".");
+    await ctx.step("charge", () => size);
+  },
+  request: async (ctx) => {
     const { status } = await fetch(process.env.OTEL_EXPORTER_OTLP_ENDPOINT);
     await ctx.step("charge", () => status);
   },
@@ -158,6 +162,7 @@ test.each([
       ...Object.fromEntries(marked.map((name) => [name, "diverges"])),
       mistake: "calls, with a line",
       query: "awaits, with a line",
+      request: "calls, with a line",
     });
     expect([...paths]).toEqual(expect.arrayContaining(["/api/1/envelope/", "/v1/traces"]));
   },
