@@ -376,6 +376,24 @@ export class SecondWaitError extends RaftworkError {
 }
 
 /**
+ * The workflow function catches its cancellation in a loop that does not end. The run is blocked;
+ * it has not failed.
+ */
+export class IgnoredCancellationError extends RaftworkError {
+  readonly code = "ERR_IGNORED_CANCELLATION";
+  readonly retryable = false;
+
+  constructor(found: { workflowName: string; calls: number; location: string | null }) {
+    const { workflowName, calls, location } = found;
+    super(
+      `Workflow ${JSON.stringify(workflowName)} has made more than ${calls} calls after their scope was cancelled` +
+        `${location === null ? "" : `, the last at ${location}`}. Each rejects at once, so a loop that catches every error never ends. ` +
+        "Rethrow the errors that you do not expect: if (!(error instanceof StepFailedError)) throw error",
+    );
+  }
+}
+
+/**
  * The run took this node down earlier: one of its turns did not return, or the process died while
  * replaying it. The run is blocked on this node until `retry()` is called on its handle; it has not
  * failed.

@@ -14,8 +14,9 @@
  * continues outside of a turn, at a moment that no replay can reproduce.
  */
 
-import { ContextMisuseError } from "../../errors/index.ts";
+import { ContextMisuseError, IgnoredCancellationError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/base/effects.ts";
+import { HISTORY_LIMITS } from "../../model/base/limits.ts";
 import { COMMAND_NAME } from "../../model/base/names.ts";
 import type { RunEvent } from "../../model/runs/history-event.ts";
 import { withoutTypes } from "../../model/values/payload-codec.ts";
@@ -121,6 +122,8 @@ export class RunExecutor implements TurnTaker, ContextHost {
   #blockedBy: Error | null = null;
   /** The error of `blockAfterTurn`. */
   #mistake: Error | null = null;
+  /** Number of calls that this turn has rejected at once. */
+  #refusals = 0;
   /**
    * The value of `isLive` when the executor was dropped; null until then. It decides whether steps
    * that are still running may log.
@@ -314,6 +317,7 @@ export class RunExecutor implements TurnTaker, ContextHost {
     this.call.throws?.maybeBlock();
     if (this.#state !== "ready") return;
     this.#state = "turn";
+    this.#refusals = 0;
     this.operations.turnStarted();
     this.#observer?.turnStarted();
     if (this.#evaluated !== null) return this.#settleCondition(this.#evaluated);
@@ -475,7 +479,7 @@ export class RunExecutor implements TurnTaker, ContextHost {
     if (isRacing || this.signals.hasOpenWait) void trackUnder(this.call.rules, operation.promise);
     // A step that was created earlier in this turn may be in a race with this wait too.
     if (isRacing && this.call.rules.tracksAllRaces) this.operations.trackSteps();
-    this.operations.add(operation);
+    if (!this.operations.add(operation)) this.mayRefuse();
     this.call.fork?.created(operation);
     if (isRacing) this.useObserver().waitStarted(operation);
     (isRacing ? this.useWorkWatch() : this.#workWatch)?.created(operation);
@@ -533,6 +537,22 @@ export class RunExecutor implements TurnTaker, ContextHost {
     this.#mistake ??= error;
     // The errors of the workflow's later runs and replays then name the line of the call.
     this.settings.callGuard?.watchAll(this.call.fn);
+  }
+
+  /**
+   * Counts a call that is rejected at once, as in a cancelled scope. Returns false if it must never
+   * settle instead: a loop that catches every error would hang the process. A turn with more such
+   * calls than a history has room for is taken for that loop.
+   */
+  mayRefuse(): boolean {
+    const { rules, historyLimits } = this.call;
+    const calls = Math.max(historyLimits.historyEventsMax, HISTORY_LIMITS.historyEventsMax);
+    if (rules.blocksIgnoredCancel && (this.#refusals += 1) > calls && !isHalted(this.#state)) {
+      const { workflowName } = this.run;
+      const location = this.locateCall()();
+      this.block(new IgnoredCancellationError({ workflowName, calls, location }));
+    }
+    return this.#state !== "blocked";
   }
 
   /** Builds the error for the event `seq`, whose operation `key` the function has not created. */

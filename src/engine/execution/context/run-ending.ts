@@ -42,7 +42,7 @@ import { InvariantError } from "../../../util/base/assert.ts";
 import type { SizeRefusal } from "../code-changes/patches.ts";
 import type { EventPosition } from "../messages/signals.ts";
 import { sourcesOf } from "../operations/error-sources.ts";
-import type { Operation } from "../operations/operation.ts";
+import { NEVER, type Operation } from "../operations/operation.ts";
 import { hasListener, suppressUnhandled } from "../operations/promise-listeners.ts";
 import { handlersAround, type Scope } from "../operations/scope.ts";
 import { WORK_KINDS } from "../operations/work-kinds.ts";
@@ -357,6 +357,7 @@ export class Continuation {
     }
     const { version = run.workflowVersion, validates } = checkContinueOptions(options);
     const cancelledBy = operations.root.cancelledBy ?? scope.cancelledBy;
+    if (!this.#executor.mayRefuse()) return NEVER;
     if (cancelledBy !== null) return suppressUnhandled(Promise.reject(cancelledBy));
     const make = input as () => unknown;
     // Copy the input inside `callReader`. Each reader of an appended list has its own dates, so the

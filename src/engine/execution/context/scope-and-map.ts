@@ -102,7 +102,9 @@ export function checkConcurrency(
  */
 export function runScope<T>(calls: ScopeOperations, call: ScopeCall<T>): Promise<T> {
   const { executor, scope } = calls;
-  return executor.state === "dropped" ? NEVER : runInside(executor, scope, call);
+  const isRefused = (scope.cancelledBy !== null && !call.isShielded) || call.abortSignal?.aborted;
+  if (executor.state === "dropped" || (isRefused && !executor.mayRefuse())) return NEVER;
+  return runInside(executor, scope, call);
 }
 
 async function runInside<T>(executor: ContextHost, parent: Scope, call: ScopeCall<T>): Promise<T> {
@@ -218,7 +220,8 @@ export function runMap<Item, T>(calls: ScopeOperations, call: MapCall<Item, T>):
   const { name, items, concurrency } = call;
   executor.patches?.order.counted(parent, countedAs("scope", name));
   const reserved = parent.reserve(countedAs("scope", name), items.length);
-  if (parent.cancelledBy !== null) return Promise.reject(parent.cancelledBy);
+  if (parent.cancelledBy !== null)
+    return executor.mayRefuse() ? Promise.reject(parent.cancelledBy) : NEVER;
   if (items.length === 0) return Promise.resolve([]);
   maybeWarnOfSize(executor, name, items.length);
   const { follows } = executor.operations;

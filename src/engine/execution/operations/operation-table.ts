@@ -147,9 +147,9 @@ export class OperationTable {
   /**
    * Adds an operation. In a cancelled scope or a failed saga it is rejected at once, but still uses
    * up its key. The exception is the wait for a child with `onCancel: "wait"`, which lasts until
-   * the child has ended.
+   * the child has ended. Returns false if it is rejected.
    */
-  add(operation: Operation): void {
+  add(operation: Operation): boolean {
     const { key, scope } = operation;
     if (this.#pending.get(key) !== undefined) throw new InvariantError(`${key} is already pending`);
     this.lastKey = key;
@@ -158,7 +158,7 @@ export class OperationTable {
     if (refusal !== null && !isKept) {
       this.#listener?.created(operation, true);
       operation.cancel(refusal);
-      return;
+      return false;
     }
     this.#pending.set(key, operation);
     this.#untracked?.set(key, operation);
@@ -172,6 +172,7 @@ export class OperationTable {
     if (this.cleanUp !== null && operation.work.type === "assign" && operation.outlivesCancel)
       this.cleanUp.lastAssignment = operation;
     this.offer(operation);
+    return true;
   }
 
   /** Lists a pending operation among those that `takeWork` returns next. */
