@@ -7,8 +7,10 @@
  */
 import { ONLY_GROUP } from "../../cluster/form.ts";
 import { DataDirMismatchError } from "../../errors/index.ts";
+import { COMMAND_LEVEL } from "../../model/commands/command-levels.ts";
 import type { KeyRange, StateChanges, StateRow } from "../../model/state/state-reader.ts";
 import { EMPTY_CONF_STATE } from "../../replication/raft/log/types.ts";
+import { levelOfState } from "../../replication/storage/backup-file.ts";
 import {
   groupMetaKey,
   NODE_KEY,
@@ -22,6 +24,7 @@ import { decodeGroupRecord, encodeGroupRecord } from "../../replication/storage/
 import { CheckedStore } from "../../replication/storage/table/checked-store.ts";
 import type { StorageBackend } from "../../replication/storage/table/key-value-store.ts";
 import { PrefixReader } from "../../replication/storage/table/prefix-reader.ts";
+import { ORIGIN } from "../database/tables.ts";
 
 /** Identifies an entry of the log. */
 export interface Position {
@@ -33,7 +36,12 @@ export interface Position {
 const group = ONLY_GROUP;
 const META_KEY = groupMetaKey(group);
 /** Fields of the group's record that only Raft uses. */
-const UNUSED = { replicaId: 1, confState: EMPTY_CONF_STATE, saveNumber: 1, flushNumber: 0 };
+const UNUSED = { replicaId: 1, confState: EMPTY_CONF_STATE, flushNumber: 0 };
+/**
+ * The record's `saveNumber` holds the command level of its writer. The releases through this level
+ * write 1 there.
+ */
+const UNRECORDED_LEVEL = 8;
 /**
  * Size of a write while a snapshot is installed, in bytes. The rows of larger ones reach V8's old
  * generation.
@@ -48,6 +56,8 @@ export class LocalState {
   generation = 1;
   /** The write in flight; null if there is none. */
   writing: Promise<unknown> | null = null;
+  /** The command level of the version that wrote the state last, as found when it was opened. */
+  readonly #writerLevel: number = COMMAND_LEVEL;
   readonly #store: CheckedStore;
   readonly #location: string;
   readonly #clusterId: Buffer;
@@ -72,11 +82,23 @@ export class LocalState {
         const expected = `${clusterId}, that of the database`;
         throw new DataDirMismatchError({ field: "cluster", expected, found });
       }
-      const { appliedIndex: index, appliedTerm: term, generation } = decodeGroupRecord(meta, group);
+      const record = decodeGroupRecord(meta, group);
+      const { appliedIndex: index, appliedTerm: term, generation } = record;
+      this.#writerLevel = Math.max(record.saveNumber, UNRECORDED_LEVEL);
       this.position = { index, term, hash: owner.subarray(clusterId.length) };
       this.generation = generation;
     }
     this.reader = new PrefixReader(this.#store, { prefix: prefixOf(this.generation), location });
+  }
+
+  /**
+   * Empties the state if its last writer was older than all members. Such a node is refused only
+   * once it has applied a part of the log, and has saved that without the fields it does not know.
+   */
+  async maybeDiscard(): Promise<void> {
+    if (this.#writerLevel >= levelOfState(this.reader)) return;
+    await this.install([], { index: ORIGIN, term: ORIGIN, hash: new Uint8Array(0) }, () => {});
+    this.position = null;
   }
 
   /**
@@ -95,7 +117,7 @@ export class LocalState {
 
   /** Replaces the state. `switched` is called in the same turn in which `reader` changes. */
   async install(
-    pages: AsyncIterable<readonly StateRow[]>,
+    pages: AsyncIterable<readonly StateRow[]> | readonly [],
     position: Position,
     switched: () => void,
   ): Promise<void> {
@@ -134,7 +156,8 @@ export class LocalState {
 
   async #commit(rows: StateChanges, position: Position, generation: number): Promise<void> {
     const { index: appliedIndex, term: appliedTerm, hash } = position;
-    const record = { ...UNUSED, group, appliedIndex, appliedTerm, generation, isInstalled: false };
+    const saved = { appliedIndex, appliedTerm, generation, saveNumber: COMMAND_LEVEL };
+    const record = { ...UNUSED, ...saved, group, isInstalled: false };
     await this.#store.write({
       keys: rows.keys.concat(META_KEY, POSTGRES_KEY),
       values: [...rows.values, encodeGroupRecord(record), Buffer.concat([this.#clusterId, hash])],

@@ -176,6 +176,7 @@ export class PostgresLog implements ReplicatedLog {
    * @throws {DatabaseLostCommitsError}
    */
   static async load(parts: PostgresLogParts): Promise<PostgresLog> {
+    await parts.state.maybeDiscard();
     const log = new PostgresLog(parts);
     // The whole log remains until the second snapshot, so a read alone would replay it.
     if (!log.hasState) await log.#install();

@@ -3,12 +3,16 @@
  * them with this version. Method: three real processes without directories, so that each start
  * reads the newest snapshot, as a role without special rights.
  */
-import { WorkflowRuntime } from "raftwork";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { postgresLog } from "raftwork/postgres";
 import { expect, test } from "vitest";
+import { temporaryDirectory } from "../../../support/processes/directories.ts";
 import { query } from "../../../support/processes/postgres.ts";
 import { databases } from "../support/databases.ts";
 import { MixedCluster } from "../support/mixed-cluster.ts";
+import { buildRelease } from "../support/releases.ts";
 import { Transfers } from "../support/transfers.ts";
 import { PREVIOUS_RELEASE, releasesFrom } from "../support/versions.ts";
 
@@ -72,4 +76,33 @@ test("a cluster of the previous release upgrades node by node under load, and th
   await expect(WorkflowRuntime.open({ log, logLevel: "silent" })).rejects.toThrow(
     'found "database ',
   );
+});
+
+test("a node keeps nothing that the previous release has applied before it was refused", {
+  timeout: TIMEOUT_MS,
+}, async () => {
+  const [url, release] = [await createDatabase(), await buildRelease(PREVIOUS_RELEASE)];
+  const load = createRequire(join(release, "package.json"));
+  const [old, oldPostgres] = [load("raftwork"), load("raftwork/postgres")];
+  const cedar = { nodeId: "cedar", dataDir: temporaryDirectory(), logLevel: "silent" } as const;
+  const openOld = () =>
+    old.WorkflowRuntime.open({ ...cedar, log: oldPostgres.postgresLog({ url }) });
+  const refund = defineWorkflow({ name: "refund", version: 1 }, async (_ctx, cents) => cents);
+  const open = (options: object) =>
+    WorkflowRuntime.open({ ...options, log: postgresLog({ url }), workflows: [refund] });
+  const expectConflict = (runtime: WorkflowRuntime) =>
+    expect(runtime.startWorkflow(refund, 25, { workflowId: "r" })).rejects.toThrow("another input");
+  await (await openOld()).close();
+  {
+    await using amber = await open({ logLevel: "silent" });
+    await expect.poll(() => amber.cluster.info().members, POLL).toHaveLength(1);
+    await amber.runWorkflow(refund, 10, { workflowId: "r" });
+    await expectConflict(amber);
+    // With this much to apply at once, the release saves its state before it stops.
+    const starts = Array.from({ length: 3000 }, (_, input) => ({ input }));
+    await amber.startWorkflows(refund, starts);
+    await expect(openOld()).rejects.toThrow("newer version");
+  }
+  await using upgraded = await open(cedar);
+  await expectConflict(upgraded);
 });
