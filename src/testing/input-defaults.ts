@@ -49,22 +49,35 @@ async function missingIn(
 ): Promise<string[]> {
   const { jsonSchema } = schema["~standard"] as Described;
   const described = await attempt(() => jsonSchema?.output(JSON_SCHEMA_OPTIONS));
-  const declared = declaredDefaults(described?.value, stored, path);
-  return [...new Set([...declared, ...(await addedByValidation(schema, stored, path))])];
+  const defaulted: string[] = [];
+  const declared = declaredDefaults(described?.value, stored, path, defaulted);
+  const found = new Set([...declared, ...(await addedByValidation(schema, stored, path))]);
+  const isInside = (inner: string, outer: string): boolean =>
+    inner.startsWith(`${outer}.`) || inner.startsWith(`${outer}[`);
+  return [...found].filter((inner) => !defaulted.some((outer) => isInside(inner, outer)));
 }
 
 /**
  * Returns the fields that the JSON Schema of the output requires, and that have no value. One with
- * neither a default nor a type may be undefined, as the result of a transform may.
+ * neither a default nor a type may be undefined, as the result of a transform may. Adds to
+ * `defaulted` the values that are their field's default: zod returns that as it is, without the
+ * defaults inside it.
  */
-function declaredDefaults(described: unknown, value: unknown, path: string): string[] {
+function declaredDefaults(
+  described: unknown,
+  value: unknown,
+  path: string,
+  defaulted: string[],
+): string[] {
   if (!isPlain(described)) return [];
+  if (value !== undefined && isSameValue(value, described["default"])) defaulted.push(path);
   const { properties, required, items } = described;
   if (Array.isArray(value))
-    return value.flatMap((item) => declaredDefaults(items, item, `${path}[]`));
+    return value.flatMap((item) => declaredDefaults(items, item, `${path}[]`, defaulted));
   if (!isPlain(value) || !isPlain(properties)) return [];
   return Object.entries(properties).flatMap(([key, field]) => {
-    if (value[key] !== undefined) return declaredDefaults(field, value[key], `${path}.${key}`);
+    if (value[key] !== undefined)
+      return declaredDefaults(field, value[key], `${path}.${key}`, defaulted);
     const isRequired = Array.isArray(required) && required.includes(key);
     const isDefined = isPlain(field) && ("default" in field || "type" in field);
     return isRequired && isDefined ? `${path}.${key}` : [];
@@ -81,7 +94,7 @@ async function addedByValidation(
   if (once === null || added === null || added.length === 0) return [];
   // A transform that wraps its input adds something each time, and a default does not.
   const twice = await outputOf(schema, once.value);
-  return twice !== null && additions(once.value, twice.value, path)?.length === 0 ? added : [];
+  return twice === null || additions(once.value, twice.value, path)?.length === 0 ? added : [];
 }
 
 async function outputOf(

@@ -97,6 +97,13 @@ plainTest.each<[string, StandardSchemaV1, unknown, StandardSchemaV1, string]>([
     ".fee",
   ],
   ["that callers must send", order, { cents: 1 }, order.extend({ unit: z.string() }), ".unit"],
+  [
+    "with a transform of its own",
+    order,
+    { cents: 1 },
+    order.extend({ count: z.string().default("1").transform(Number) }),
+    ".count",
+  ],
   ["for the whole input", order.optional(), undefined, order.default({ cents: 1 }), ""],
   [
     "of valibot",
@@ -138,6 +145,11 @@ plainTest.each<[string, StandardSchemaV1, unknown]>([
       made: z.string().transform(() => undefined),
     }),
     { any: undefined, either: undefined, made: "" },
+  ],
+  [
+    "a default that skips the defaults inside it",
+    z.object({ options: z.object({ currency }).partial().default({}) }),
+    {},
   ],
   ["an asynchronous check", order.extend({ currency }).refine(async () => true), { cents: 1 }],
 ])("an unchanged schema with %s has no finding", async (_name, schema, input) => {
