@@ -145,23 +145,29 @@ describeModes(MODES, (mode, test) => {
     expect(world.paid.size).toBe(0);
   });
 
-  test("a cancel ends a parent whose child waits for a clean-up that hangs", async () => {
+  test("a parent whose child waits for a clean-up that hangs can be cancelled, or else fails", async () => {
     const tidy = defineWorkflow({ name: "tidy", version: 1 }, async (ctx) => {
       await ctx
         .sleep("1d")
         .finally(() => ctx.scope("end", (own) => own.waitForSignal("never"), { shield: true }));
     });
     const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx): Promise<void> => {
-      await ctx.startChild(tidy, undefined, { workflowId: "reminder" });
+      await ctx.startChild(tidy, undefined, { workflowId: `${ctx.workflowId}/reminder` });
       await ctx.sleep("1s");
       return ctx.continueAsNew();
     });
     await using runtime = await openIn(mode, [tidy, parent]);
-    const run = await runtime.startWorkflow(parent);
+    const cancelled = await runtime.startWorkflow(parent);
+    const left = await runtime.startWorkflow(parent);
     await runtime.sleep("20s");
-    await run.cancel();
+    await cancelled.cancel();
     await runtime.sleep("20s");
-    expect(await run.describe()).toMatchObject({ runNumber: 2, status: "cancelled" });
+    expect(await cancelled.describe()).toMatchObject({ runNumber: 2, status: "cancelled" });
+    await runtime.sleep("6m");
+    expect(await left.describe()).toMatchObject({
+      needsLook: "failed",
+      rootCause: expect.stringContaining("/reminder"),
+    });
   });
 
   test("the next run's child waits for the clean-up of the one that had its id", async () => {
