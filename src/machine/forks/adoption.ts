@@ -75,10 +75,7 @@ export function adoptChild(
 ): CommandResult {
   const { key, child, restart, resume } = command;
   const placeholder = run.pending(key);
-  if (
-    placeholder?.child !== undefined &&
-    rulesOf(activeStart(run, changes).rules).cancelsChildren
-  ) {
+  if (placeholder?.child !== undefined && cancelsChildren(run, changes)) {
     awaitChild(run, { key, child: { ...placeholder.child, policy: child.policy } }, changes);
     return APPLIED;
   }
@@ -90,14 +87,13 @@ export function adoptChild(
   // If the child has been deleted, its history cannot say whether its parent ended it. It was open
   // when the parent ended, so the parent did, unless the policy was to abandon it.
   const wasEnded =
-    found === undefined ? child.policy.onClose !== "abandon" : isEndedByParent(found, changes);
+    found === undefined ? child.policy.onClose !== "abandon" : isEndedByParent(found, run, changes);
   // If an unrelated later run has taken the child's workflow id, the child is neither resumed nor
   // restarted under that id.
   const isIdFree = findRun(changes, child.workflowId, null)?.runNumber === found?.runNumber;
   const hasFailed =
     found !== undefined &&
-    found.status !== "completed" &&
-    (wasEnded || found.status !== "cancelled");
+    (wasEnded || (found.status !== "completed" && found.status !== "cancelled"));
   const isCancelled = isResumeCancelled(run, command);
   if (resume !== undefined && hasFailed && isIdFree && !isCancelled) {
     const { fork } = resume;
@@ -131,7 +127,7 @@ function adoptRunning(
   const link = parentOf(found, changes);
   if (child === undefined || link === undefined) return NOT_REACHED;
   if (changes.runs.get(link.workflowId)?.hasRunId(link.runId) === true) return NOT_REACHED;
-  if (restart !== null && isEndedByParent(found, changes)) return NOT_REACHED;
+  if (restart !== null && isEndedByParent(found, run, changes)) return NOT_REACHED;
   dropClosing(link, link.key, changes);
   moveChild(child, { parent: run, key, policy }, changes);
   return APPLIED;
@@ -232,7 +228,8 @@ function repairOf(
   run: MachineRun,
   changes: BatchChanges,
 ): RunView | undefined {
-  const to = child?.status === "completed" ? undefined : child?.forkedTo;
+  const isDone = child?.status === "completed" && !mayBePartial(child, run, changes);
+  const to = isDone ? undefined : child?.forkedTo;
   if (to === undefined || to.workflowId !== child?.workflowId) return child;
   if (originOf(run, changes)?.inherited === undefined) return child;
   let fork = findRun(changes, to.workflowId, to.runNumber);
@@ -247,11 +244,13 @@ function originOf({ workflowId }: MachineRun, changes: BatchChanges): ForkOrigin
 }
 
 /**
- * True if a parent has terminated the run, or has cancelled it and it has not ended in another way.
+ * True if a parent has terminated the run, or has cancelled it and it has not failed since.
  */
-function isEndedByParent(run: RunView, changes: BatchChanges): boolean {
+function isEndedByParent(run: RunView, fork: MachineRun, changes: BatchChanges): boolean {
   const { status, cancelRequested, historyLength } = run;
-  const isCancelled = cancelRequested && (status === "cancelled" || status === "running");
+  const isCancelled =
+    (cancelRequested && (status === "cancelled" || status === "running")) ||
+    mayBePartial(run, fork, changes);
   if (status !== "terminated" && !isCancelled) return false;
   const type = isCancelled ? "Cancel" : "Terminate";
   const recordOf = recordsOf(run, changes);
@@ -262,6 +261,15 @@ function isEndedByParent(run: RunView, changes: BatchChanges): boolean {
     if (command.type === type) return isByParent(command);
   }
   return false;
+}
+
+/** True for a child that has caught its cancellation, and may have returned only a part. */
+function mayBePartial(child: RunView, fork: MachineRun, changes: BatchChanges): boolean {
+  return child.status === "completed" && child.cancelRequested && cancelsChildren(fork, changes);
+}
+
+function cancelsChildren(run: MachineRun, changes: BatchChanges): boolean {
+  return rulesOf(activeStart(run, changes).rules).cancelsChildren;
 }
 
 function decoded({ command }: { readonly command: Uint8Array }): Command {

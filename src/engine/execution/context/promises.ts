@@ -32,7 +32,7 @@ import { headKey, historyKey, type RunName, runKey } from "../../../model/state/
 import { type RowSource, readValue } from "../../../model/state/state-rows.ts";
 import { decodePayload } from "../../../model/values/payload-codec.ts";
 import type { Duration } from "../../../util/text/duration.ts";
-import type { Operation, SendOrigin } from "../operations/operation.ts";
+import { NEVER, type Operation, type SendOrigin } from "../operations/operation.ts";
 import type { Operations } from "../operations/operation-table.ts";
 import { countedAs } from "../operations/scope.ts";
 import { checkSent, encodedNow } from "./other-runs.ts";
@@ -98,7 +98,13 @@ export function makePromise<T>(
       (schemas.get(operations) ?? new Map<string, StandardSchemaV1>()).set(key, schema),
     );
   const id = promiseId(run, key, schema !== undefined);
-  return Object.freeze({ id, value: promise as Promise<T> });
+  return Object.freeze({
+    id,
+    get value(): Promise<T> {
+      const isSpinning = calls.scope.cancelledBy !== null && !calls.executor.mayRefuse();
+      return isSpinning ? NEVER : (promise as Promise<T>);
+    },
+  });
 }
 
 /**

@@ -1,10 +1,10 @@
 /**
- * Goal: a loop that catches every error cannot hang its node once it is cancelled. Method: each
- * loop gives up by itself after many more rounds than the engine should allow.
+ * Goal: a loop that catches its cancellation neither hangs its node nor passes for finished work.
+ * Method: each endless loop gives up by itself after more rounds than the engine allows.
  */
 import { defineWorkflow } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
-import { expect, test as plainTest } from "vitest";
+import { assert, expect, test as plainTest } from "vitest";
 import { useRules } from "../../../support/nodes/production.ts";
 import type { Context } from "../../../support/workflows.ts";
 import { describeModes, MODES, openIn } from "../support/modes.ts";
@@ -13,6 +13,7 @@ type Call = (ctx: Context) => Promise<unknown>;
 
 const BLOCKED = /ignored-cancellations\.slow\.ts:\d+.*Rethrow/;
 const nap: Call = (ctx) => ctx.sleep("1h");
+const napper = defineWorkflow({ name: "napper", version: 1 }, async (ctx) => nap(ctx));
 
 async function keepTrying(ctx: Context, call: Call, rounds = 60_000): Promise<void> {
   for (let round = 0; round < rounds; round += 1) await call(ctx).catch(() => {});
@@ -21,7 +22,10 @@ async function keepTrying(ctx: Context, call: Call, rounds = 60_000): Promise<vo
 async function afterCancel(body: Call): Promise<string> {
   const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => body(ctx));
   // Without verification, no call captures its stack.
-  await using runtime = await TestRuntime.open({ workflows: [workflow], verifyDeterminism: "off" });
+  await using runtime = await TestRuntime.open({
+    workflows: [workflow, napper],
+    verifyDeterminism: "off",
+  });
   const run = await runtime.startWorkflow(workflow);
   await runtime.sleep("1m");
   await run.cancel();
@@ -58,6 +62,30 @@ describeModes(MODES, (mode, test) => {
   });
 });
 
+describeModes(MODES, (mode, test) => {
+  for (const children of [undefined, "resume"] as const)
+    test(`a fork does not accept what a cancelled child has returned (${children})`, async () => {
+      let isDown = true;
+      const mails = defineWorkflow({ name: "mails", version: 1 }, async (ctx) => {
+        let sent = 0;
+        const send: Call = (own) => own.sleep("20s").then(() => (sent += 1));
+        await keepTrying(ctx, send, 5);
+        return sent;
+      });
+      const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
+        const child = await ctx.startChild(mails);
+        await ctx.sleep("50s");
+        await ctx.step("report", () => assert(!isDown), { retry: { maximumAttempts: 1 } });
+        return child.waitForCompletion();
+      });
+      await using runtime = await openIn(mode, [parent, mails]);
+      const run = await runtime.startWorkflow(parent);
+      await runtime.sleep("2m");
+      isDown = false;
+      expect(await (await run.fork({ children })).waitForCompletion()).toBe(5);
+    });
+});
+
 plainTest.each<[string, Call]>([
   ["a scope", (ctx) => ctx.scope("round", nap)],
   ["a saga", (ctx) => ctx.saga("round", nap)],
@@ -65,6 +93,25 @@ plainTest.each<[string, Call]>([
   ["continueAsNew", (ctx) => ctx.continueAsNew()],
 ])("a loop around %s is blocked", async (_, call) => {
   expect(await afterCancel((ctx) => keepTrying(ctx, call))).toMatch(BLOCKED);
+});
+
+plainTest.each<[string, (ctx: Context) => Promise<() => Promise<unknown>>]>([
+  [
+    "a durable promise",
+    async (ctx) => {
+      const approval = ctx.promise("approval");
+      return () => approval.value;
+    },
+  ],
+  [
+    "a child",
+    async (ctx) => {
+      const child = await ctx.startChild(napper);
+      return () => child.waitForCompletion();
+    },
+  ],
+])("a loop that waits for %s again is blocked", async (_, begin) => {
+  expect(await afterCancel(async (ctx) => keepTrying(ctx, await begin(ctx)))).toMatch(BLOCKED);
 });
 
 plainTest("a loop that outlasts the timeout of its scope is blocked", async () => {
