@@ -255,7 +255,7 @@ describe.each([1, 3])("a held cluster of %d", (size) => {
     await cluster.advance(1000);
     expect(await statuses()).toMatchObject({ parent: "terminated", "parent-child": "running" });
     await release();
-    expect(await statuses()).toMatchObject({ paused: "running", "parent-child": "terminated" });
+    expect(await statuses()).toMatchObject({ paused: "running", "parent-child": "cancelled" });
     expect(calls).toEqual([]);
     await cluster.wait(client().getRun("paused").resume());
     await cluster.until(() => calls.length === 1);

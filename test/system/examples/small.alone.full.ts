@@ -297,7 +297,7 @@ test("the test on a cluster passes with each seed", async () => {
 
 test("the guard blocks a run with a random id before its first step", async () => {
   expect(await example("testing/mistakes.ts")).toMatch(
-    /^blocked: Workflow "invoice" calls crypto\.randomUUID\(\) at .*mistakes\.ts:18:\d+, .* use ctx\.uuid\(\)\n$/,
+    /^blocked: Workflow "invoice" calls crypto\.randomUUID\(\) at .*mistakes\.ts:18:\d+, .* use ctx\.uuid\(\), or .*\n$/,
   );
 });
 
