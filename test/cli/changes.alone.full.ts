@@ -238,7 +238,7 @@ test("a child that was cut off outlasts its parent's dismissal, and a cancelled 
     }),
   );
   const parent = runtime.registerWorkflow("parent", 1, async (ctx) => {
-    await ctx.startChild(child, undefined, { workflowId: "child" });
+    await ctx.startChild(child, undefined, { workflowId: "child", parentClosePolicy: "terminate" });
     await ctx.waitForSignal("fail");
     throw new Error("no stock");
   });
