@@ -19,7 +19,7 @@ test(`each second has one run while the leader is killed ${KILLS} times`, async 
   await cluster.node("n1").insist("schedule", "steps", "second", { count: 1, lastsMs: 0 });
   const begunAt = performance.now();
   for (let kill = 1; kill <= KILLS; kill += 1) {
-    await delay(begunAt + kill * EVERY_MS - performance.now());
+    await delay(Math.max(0, begunAt + kill * EVERY_MS - performance.now()));
     const leader = await cluster.leader();
     await cluster.kill(leader);
     await cluster.start(leader);
