@@ -88,7 +88,7 @@ export const KNOWN_SEEDS: Readonly<Record<string, number>> = {
   "entities: fork forgets its ids": 270,
   "entities: burnt before its verdict": 168,
   "programs: assignment not shown": 1,
-  "programs: ends before its clean-up": 524,
+  "programs: ends before its clean-up": 418,
   "programs: fork keeps what was undone": 14,
   "programs: early update not validated": 52,
   "programs: marker answered late": 790,
